@@ -24,7 +24,8 @@ export function createApp(owner) {
     const user = sessions.get(sessionId);
     if (!user) return null;
     const role = roles.get(user);
-    return role ? { user, role, sessionId } : "forbidden";
+    // With `mayErase`, users erase their own messages, and admins any.
+    return role ? { user, role, sessionId, mayErase: true } : "forbidden";
   }
 
   // Each name is a stream with its own keys and members. For several teams, choose it by the request or the user.

@@ -95,7 +95,7 @@ async function production(browser, cwd) {
   await away.getByRole("button", { name: "Sign out" }).click();
   assert.match(await question, /have not been sent/);
   await away.reload();
-  await expect(away.getByRole("log")).toHaveText(/Thank you.*From the field Not sent yet$/);
+  await expect(lines(away)).toHaveText([/Hello/, /Thank you$/, /From the field Not sent yet$/]);
   await expect(away.getByLabel("Notes")).toContainText("Agenda: launch");
   await screenshots(away, "init-offline");
   await expect(away.getByRole("alert")).toBeEmpty();
@@ -111,7 +111,7 @@ async function production(browser, cwd) {
       timeout: 0,
     });
     const bob = await signIn(context, url.replace("127.0.0.1", "localhost"), "bob", "editor");
-    await expect(bob.getByRole("log")).toHaveText(/^alice .*Hello.*carol .*Thank you$/);
+    await expect(lines(bob)).toHaveText([/^alice .*Hello/, /^carol .*Thank you$/]);
     await expect(bob.getByLabel("Notes")).toContainText("Agenda: launch");
     const headers = await (await wasm).allHeaders();
     assert.deepEqual([headers["content-encoding"], headers["content-type"]], ["br", "application/wasm"]);
@@ -138,6 +138,34 @@ async function say(page, text) {
   await page.getByRole("button", { name: "Send" }).click();
 }
 
+const lines = (/** @type {Page} */ page) => page.getByRole("log").locator("p");
+
+/** Both pages show the general conversation again at the end. @type {(agent: Page, customer: Page) => Promise<void>} */
+async function handleTicket(agent, customer) {
+  await customer.getByLabel("Title").fill("Printer");
+  await customer.getByRole("button", { name: "Open", exact: true }).click();
+  await expect(customer.locator("#title")).toHaveText("Printer");
+  for (const text of ["It is brokn", "My password is hunter2"]) {
+    await say(customer, text);
+    await expect(lines(customer).last()).toHaveText(new RegExp(`${text}$`));
+  }
+  const ticket = agent.getByRole("button", { name: /^Printer/ });
+  await expect(ticket).toHaveText("Printer2 unreadcarol: My password is hunter2");
+
+  customer.once("dialog", (dialog) => dialog.accept("It is broken"));
+  await customer.getByRole("button", { name: "Edit" }).first().click();
+  customer.once("dialog", (dialog) => dialog.accept());
+  await customer.getByRole("button", { name: "Erase" }).last().click();
+  await expect(ticket).toHaveText("Printer1 unreadcarol: It is broken");
+  await screenshots(agent, "init-inbox");
+  await ticket.click();
+  await expect(lines(agent)).toHaveText([/It is broken Edited$/]);
+  await expect(ticket).not.toContainText("unread");
+  await agent.getByRole("button", { name: "👍" }).click();
+  await expect(customer.getByRole("button", { name: "👍 1" })).toHaveAttribute("title", "alice");
+  for (const page of [agent, customer]) await page.getByRole("button", { name: /^General/ }).click();
+}
+
 /** @type {(page: Page, name: string) => Promise<void>} */
 async function screenshots(page, name) {
   for (const width of [1280, 390]) {
@@ -155,7 +183,7 @@ async function visit(browser, url) {
   const forged = { method: "POST", headers: { origin: "https://other.example" } };
   assert.equal((await fetch(`${url}api/sign-in/alice`, forged)).status, 403);
   await say(alice, "<b>Hello</b>");
-  await expect(carol.getByRole("log")).toHaveText(/^alice .*<b>Hello<\/b>$/);
+  await expect(lines(carol)).toHaveText([/^alice .*<b>Hello<\/b>$/]);
   await expect(carol.getByLabel("Message")).toBeHidden();
   await alice.getByLabel("Notes").pressSequentially("Agenda:");
   await expect(carol.getByLabel("Notes")).toContainText("Agenda:");
@@ -165,7 +193,8 @@ async function visit(browser, url) {
   await alice.getByLabel("Role").selectOption("editor");
   await alice.getByRole("button", { name: "Change role" }).click();
   await say(carol, "Thank you");
-  await expect(alice.getByRole("log")).toHaveText(/carol .*Thank you$/);
+  await expect(lines(alice).last()).toHaveText(/^carol .*Thank you$/);
+  await handleTicket(alice, carol);
   await carol.getByLabel("Notes").press("End");
   await carol.getByLabel("Notes").pressSequentially(" launch");
   await expect(alice.getByLabel("Notes")).toContainText("launch");

@@ -7,6 +7,8 @@ export const MAX_MARKS = 500;
 /** Above that many marks with the longest names. */
 export const MAX_BODY_BYTES = 2 << 20;
 const MAX_NAME_LENGTH = 256;
+/** In place of a position: the mark that the provider stores for the user. */
+export const INBOX_MARK = "inbox";
 
 /** How far a user has read one lane of one tenant. */
 export interface ReadMark {
@@ -14,7 +16,7 @@ export interface ReadMark {
   tenant: string;
   /** The name that `Remuda.messages` takes. */
   lane: string;
-  /** The `position` of the last message that the user has read. Without it, any message is unread. */
+  /** The `position` of the last message that the user has read. Without it, any message is unread. `"inbox"` stands for the user's mark in an inbox. */
   position?: string | null | undefined;
 }
 
@@ -36,8 +38,9 @@ export function checkMarks(marks: unknown): ReadMark[] {
       if (typeof name !== "string" || !name || name.length > MAX_NAME_LENGTH)
         throw invalid(field, `a string of 1 to ${MAX_NAME_LENGTH} characters`, name);
     if (!isName(lane)) toId(lane, "lane", true);
+    if (position === INBOX_MARK) return { tenant, lane, position };
     if (position !== null && !(typeof position === "string" && POSITION.test(position)))
-      throw invalid("position", "a message's `position`, or null", position);
+      throw invalid("position", 'a message\'s `position`, "inbox" or null', position);
     return { tenant, lane, position: position && markPosition(position) };
   });
 }

@@ -1,19 +1,9 @@
 import { connect, countUnsent, RemudaError, signOut } from "remuda";
-import { showMessages } from "./messages.js";
+import { showDesk } from "./desk.js";
+import { $, onSubmit, warn } from "./dom.js";
 import { showNotes } from "./notes.js";
 
-const $ = (/** @type {string} */ query) => /** @type {HTMLFormElement} */ (document.querySelector(query));
-const warn = (/** @type {string} */ text) => $("[role=alert]").replaceChildren(text);
 addEventListener("unhandledrejection", ({ reason }) => warn(reason.message));
-
-/** @type {(query: string, submit: (fields: Record<string, unknown>) => Promise<unknown>) => void} */
-function onSubmit(query, submit) {
-  $(query).onsubmit = async (event) => {
-    event.preventDefault();
-    $("[role=alert]").replaceChildren();
-    await submit(Object.fromEntries(new FormData($(query))));
-  };
-}
 
 /** @type {(method: string, path: string) => Promise<void>} */
 async function api(method, path) {
@@ -64,28 +54,19 @@ async function showSpace() {
   const access = await remuda.access();
   const showRights = () => {
     $("#who").textContent = `${access.user} (${access.role ?? "no access"})`;
-    $("#send").hidden = !access.verbs.includes("APPEND");
-    allowEdits(access.verbs.includes("APPEND"));
+    const canWrite = access.verbs.includes("APPEND");
+    for (const form of [$("#send"), $("#new-ticket")]) form.hidden = !canWrite;
+    $("#actions").disabled = !canWrite;
+    allowEdits(canWrite);
     $("#roles").hidden = access.role !== "admin";
   };
   access.addEventListener("change", showRights);
   showRights();
 
-  const chat = await remuda.messages("chat", {
-    from: { last: 50 },
-    parse: String,
-    onSkip: ({ reason }) => warn(`A message is missing or was refused (${reason}).`),
-  });
-  const lists = chat.list();
-  onSubmit("#send", async ({ text }) => {
-    await chat.append(String(text));
-    $("#send").reset();
-  });
   onSubmit("#roles", ({ user, role }) => api("PUT", `roles/${user}/${role}`));
-  $("#earlier").onclick = () => lists.loadEarlier(50);
   $("#sign-out").onclick = () => leave(String(access.user));
   $("main").ariaBusy = null;
-  await showMessages(remuda, lists, $("[role=log]"));
+  await showDesk(remuda);
 }
 
 onSubmit("#sign-in", async ({ user }) => {

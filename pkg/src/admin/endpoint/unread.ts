@@ -1,7 +1,8 @@
-/** The server side of `fetchUnread`. It opens and creates no stream, and asks the provider once. */
+/** The server side of `fetchUnread`. It creates no stream, and opens one only for the marks of an inbox. */
 
 import { currentForm, prefixesOf } from "../../access/origin.js";
-import { checkMarks, MAX_BODY_BYTES, MAX_MARKS, type ReadMark, type UnreadState } from "../../access/read-marks.js";
+import { checkMarks, INBOX_MARK, MAX_BODY_BYTES, MAX_MARKS, type ReadMark, type UnreadState } from "../../access/read-marks.js";
+import type { LaneState } from "../../cbqs/conversation/lane-poll.js";
 import { isAfter } from "../../cbqs/position.js";
 import { invalid } from "../../common/arguments.js";
 import { RemudaError } from "../../common/error.js";
@@ -9,6 +10,8 @@ import { jsonObject, readBounded } from "../../common/http.js";
 import { each } from "../base/each.js";
 import { type Admission, withRole } from "../members/access.js";
 import { requireAdmission } from "../members/admission.js";
+import type { Owner } from "../owner/owner.js";
+import { storeRequest } from "../owner/store-request.js";
 import type { Chain } from "../provider/chain.js";
 import { DEFAULT_VERBS } from "../provider/grants.js";
 import { announce, type Head, positionsIn, readHeads, resolveLane } from "../provider/heads.js";
@@ -43,10 +46,11 @@ interface Question {
 export function unreadHandler(
   chain: Chain,
   state: SetState,
+  ownerOf: (streamId: string) => Owner,
   options: UnreadHandlerOptions,
 ): (request: Request) => Promise<Response> {
   if (typeof options?.authorize !== "function") throw invalid("authorize", "a function", options?.authorize);
-  const unread = new Unread(chain, state, options.onError ?? console.error);
+  const unread = new Unread(chain, state, ownerOf, options.onError ?? console.error);
   return jsonEndpoint(options, "fetchUnread", async (request): Promise<Reply> => {
     const bytes = await readBounded(request, MAX_BODY_BYTES);
     if (!bytes) return refusal(413, "too-large", `The body exceeds ${MAX_BODY_BYTES} bytes.`);
@@ -73,6 +77,7 @@ class Unread {
   constructor(
     private readonly chain: Chain,
     private readonly state: SetState,
+    private readonly ownerOf: (streamId: string) => Owner,
     private readonly onError: (error: unknown) => void,
   ) {}
 
@@ -88,7 +93,24 @@ class Unread {
     const heads = await this.#heads(questions);
     const admitted = await this.#current(questions, heads);
     const states = new Map(admitted.map((question) => [question.mark, stateOf(question, heads.get(question))]));
+    const counted = admitted.filter(({ mark }) => mark.position === INBOX_MARK && states.get(mark)?.isUnread);
+    for (const { mark } of await this.#read(counted)) Object.assign(states.get(mark) ?? {}, { isUnread: false });
     return marks.flatMap((mark) => states.get(mark) ?? []);
+  }
+
+  /** The questions whose lanes have no message after the user's mark at the provider. */
+  async #read(questions: Question[]): Promise<Question[]> {
+    const read: Question[] = [];
+    await each([...new Set(questions.map(streamIdOf))], PARALLEL_TENANTS, async (streamId) => {
+      const asked = questions.filter((question) => streamIdOf(question) === streamId);
+      const owner = this.ownerOf(streamId);
+      const member = await owner.memberTag((asked[0] as Question).user);
+      const body = JSON.stringify({ member, lanes: asked.map(({ lane }) => lane) });
+      const rows = jsonObject(await storeRequest(owner, null, "inbox", body))?.rows as LaneState[];
+      const lanes = new Set(rows.filter(({ unread }) => unread === 0).map(({ lane }) => lane));
+      read.push(...asked.filter(({ lane }) => lanes.has(lane)));
+    });
+    return read;
   }
 
   /** Leaves out the tenants whose state is behind the generation that came with their heads. */
@@ -169,7 +191,8 @@ function stateOf({ mark, stream }: Question, head: Head | null | undefined): Unr
   const position = positionsIn(stream)(head);
   // Nobody could read such a message, and so nobody could mark it.
   const hasExpired = (head.last?.committedAtMs ?? 0) < (expiredBeforeMs(state) ?? 0);
-  const read = mark.position && currentForm(streamId, state.redirection, mark.position);
+  const given = mark.position === INBOX_MARK ? null : mark.position;
+  const read = given && currentForm(streamId, state.redirection, given);
   const known = prefixesOf(streamId, state.redirection);
   const isUnread = position !== null && !hasExpired && (!read || isAfter(position, read, known));
   return { tenant, lane, isUnread, position };

@@ -69,7 +69,7 @@ export interface StreamSet {
    */
   messages<T = unknown>(options?: TenantMessagesOptions<T>): TenantMessages<T>;
   /**
-   * A `Request` to `Response` function that answers a page's `fetchUnread`. It opens and creates no stream.
+   * A `Request` to `Response` function that answers a page's `fetchUnread`. It creates no stream.
    * It needs Remuda's provider and its operator token.
    */
   unreadHandler(options: UnreadHandlerOptions): (request: Request) => Promise<Response>;
@@ -222,7 +222,7 @@ export function streamSet(platform: Platform, given: StreamSetOptions): StreamSe
       abortable({ ...member }, () => state.exclusive(checkUser(member?.user), () => addMember(member.user))),
     changes: (given) => followChanges(new Chain(platform, options), state.directory, migrate, given),
     messages: (given) => followMessages({ ...set, directory: state.directory, ownerOf }, given),
-    unreadHandler: (given) => unreadHandler(new Chain(platform, options), state, given),
+    unreadHandler: (given) => unreadHandler(new Chain(platform, options), state, ownerOf, given),
   };
   return set;
 }
