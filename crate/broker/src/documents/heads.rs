@@ -103,7 +103,7 @@ pub(super) fn answer(
     let name = |lane: &Bytes32| ranked.binary_search(lane).map_or_else(|_| lane.to_string(), |at| format!("#{at};"));
     for (head, lane) in heads.lanes.iter_mut().zip(&lanes) {
         // A reader treats hidden edits as expired ones.
-        head.expired = text(Sight::of(grant).hidden_through(broker, lane)).max(std::mem::take(&mut head.expired));
+        head.expired = text(Sight::of(grant).hidden_through(broker, lane)?).max(std::mem::take(&mut head.expired));
         head.lane = name(lane);
     }
     Ok(Heads { claim: claim.map(|claim| claim_text(&claim, name)), ..heads })

@@ -31,7 +31,7 @@ const PAGE_BYTES: usize = 2 << 20;
 /// # Errors
 /// When the store fails, or a batch expires during the read.
 pub fn page(broker: &Broker, sight: Sight, lane: Bytes32, after: Option<Place>) -> anyhow::Result<HistoryPage> {
-    let hidden = sight.hidden_through(broker, &lane);
+    let hidden = sight.hidden_through(broker, &lane)?;
     let after = after.max(hidden);
     let (store, head) = (&*broker.env.store, broker.head().borrow().clone());
     let (mut batches, mut bytes) = (Vec::new(), 0);

@@ -3,6 +3,7 @@
 //! The provider cannot tell a good snapshot from an empty one. It therefore keeps the snapshots and records that a
 //! snapshot replaces for a period, and no member's upload deletes another member's data.
 
+pub mod ages;
 pub mod bundle;
 pub mod files;
 pub mod heads;

@@ -4,9 +4,9 @@ use anyhow::Result;
 use remuda_store::Transaction;
 use remuda_wire::Bytes32;
 
-use super::hiding;
 use super::history::drop_archived;
 use super::versions::{Version, AGES, DELETED, VERSIONS};
+use super::{ages, hiding};
 use crate::env::Env;
 use crate::erasure::MUST_REWRITE;
 use crate::expiry::Cutoff;
@@ -20,6 +20,7 @@ const LAST_LANE: Bytes32 = Bytes32([0xff; 32]);
 /// Deletes the snapshots and archived records that a snapshot replaced before `cutoff`.
 pub(crate) fn prune(env: &Env, cutoff: Cutoff) -> Result<()> {
     index_versions(env)?;
+    ages::expire(env, cutoff.before_ms)?;
     let (store, start) = (&*env.store, |time_ms| (time_ms, Bytes32::ZERO, 0));
     let old = AGES.range(store, start(0)..=start(cutoff.before_ms));
     let future = AGES.range(store, start(cutoff.now_ms.saturating_add(1))..=(u64::MAX, LAST_LANE, u64::MAX));

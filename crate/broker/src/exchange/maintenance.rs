@@ -12,6 +12,7 @@ use serde::{Deserialize, Serialize};
 
 use super::Exchange;
 use crate::batches::{self, RECORDS};
+use crate::documents::ages::{self, Ages};
 use crate::documents::retention;
 use crate::documents::versions::DELETED;
 use crate::erasure::{self, MUST_REWRITE};
@@ -132,6 +133,14 @@ impl Exchange {
             retention::prune(&self.env, self.cutoff(self.options.history_ms))?;
         }
         crate::summary::owner::work(&self.broker)
+    }
+
+    /// The ages of the documents' edits. Hiding deletes nothing, so they need no guard against a wrong clock.
+    ///
+    /// # Errors
+    /// When the store fails.
+    pub fn edit_ages(&self) -> Result<Ages> {
+        ages::list(&*self.env.store, self.env.now_ms().saturating_sub(self.options.history_ms))
     }
 
     /// Prunes what is older than `keep_ms`, or than its own retention. Returns whether records were pruned.

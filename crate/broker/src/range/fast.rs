@@ -158,7 +158,7 @@ fn push_batch(
                 return Ok(point(epoch, sequence));
             }
             let record = record.into_delivery(Bytes32::ZERO, sequence, watermark.clone());
-            page.push(RangeEntry::Record(sight.show(broker, record)));
+            page.push(RangeEntry::Record(sight.show(broker, record)?));
         }
         next += 1;
     }

@@ -104,7 +104,7 @@ impl Fast {
             if let Some(&(sequence, index)) = opened.wanted.get(opened.next) {
                 let record =
                     delivery(broker, id, &opened.batch.records[index], opened.batch.receipt.broker_epoch, sequence)?;
-                let record = self.sight.show(broker, record);
+                let record = self.sight.show(broker, record)?;
                 let bytes = u64::try_from(record.payload.len())?;
                 if !window.covers(bytes) {
                     return Ok(None);

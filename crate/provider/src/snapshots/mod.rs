@@ -19,6 +19,8 @@
 //! POST /snapshots/STREAM/summary/put    owner     a Summary in
 //! POST /snapshots/STREAM/summary/hideable  owner  JSON: the documents whose old edits wait for a statement
 //! POST /snapshots/STREAM/summary/hide   owner     JSON in: the answer for one of them
+//! POST /snapshots/STREAM/summary/ages   owner     JSON: since when snapshots cover each document's edits
+//! POST /snapshots/STREAM/summary/inherit  owner   JSON in: the same for the edits of a copy
 //! POST /snapshots/STREAM/due            CONSUME   JSON: the document lanes that need a snapshot
 //! POST /snapshots/STREAM/LANE/get       REPLAY    nothing or a version number in, a SnapshotFile or nothing out
 //! POST /snapshots/STREAM/LANE/versions  REPLAY    JSON: the stored snapshots
@@ -35,7 +37,9 @@ use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use axum::routing::post;
 use axum::{Json, Router};
-use remuda_broker::documents::{bundle, files as snapshots, heads, hiding, history, outline, parse_lane, parse_place};
+use remuda_broker::documents::{
+    ages, bundle, files as snapshots, heads, hiding, history, outline, parse_lane, parse_place,
+};
 use remuda_broker::exchange::Exchange;
 use remuda_broker::groups::GroupId;
 use remuda_broker::quota::Member;
@@ -193,6 +197,8 @@ async fn summary_request(exchange: Arc<Exchange>, mut caller: Caller, action: St
     blocking(exchange, caller.admitted.member(), move |exchange @ Exchange { broker, .. }| match action.as_str() {
         "next" => Ok(compression::compress(&exchange.summary_work()?.to_bytes())?),
         "hideable" => Ok(Json(hiding::due(broker)?).into_response()),
+        "ages" => Ok(Json(exchange.edit_ages()?).into_response()),
+        "inherit" => Ok(ages::inherit(&exchange.env, &body)?.into_response()),
         "hide" => Ok(hiding::hide(broker, &body)?.into_response()),
         "put" => {
             Ok(summary::owner::put(broker, &Summary::from_bytes(&body).map_err(Denied::malformed)?)?.into_response())

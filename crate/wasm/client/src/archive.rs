@@ -288,6 +288,7 @@ fn batch(
         let header = &record.header;
         let object = Builder::new()
             .with("lane", &header.lane_id)
+            .with("sequence", &record.record_id.sequence())
             .with("messageId", &header.client_message_id)
             .with("generation", &header.encryption_generation);
         // A document that lacks this edit must not count as complete.
