@@ -18,6 +18,7 @@ import { readErasures, storeErasures } from "../src/admin/state/erasure-archive.
 import { addErasures, countErasures, type ErasedMessage } from "../src/admin/state/erasures.js";
 import { ACTIVE, markClosed, markTenantDeleted } from "../src/admin/state/life-cycle.js";
 import { markAdmitted, markRemoved, memberOf } from "../src/admin/state/members.js";
+import { readRemovalPages } from "../src/admin/state/removal-archive.js";
 import { StateFile, type StreamState } from "../src/admin/state/state.js";
 
 const SEEDS = Array.from({ length: 300 }, (_, seed) => seed + 1);
@@ -177,6 +178,27 @@ test("an erasure costs as much after 100,000 others as after 1,000", async () =>
   }
   expect(costs[0]).toBeLessThan(20_000);
   expect(costs[1]).toBeLessThan(1.01 * (costs[0] as number));
+});
+
+test("a state with archived removals reads as it was written, in a few pages", async () => {
+  const { file, rows } = metered();
+  const expected = await file.change((state) => Object.assign(state, { authors: { isStrict: true, removals: [] } }));
+  const change = async (mutate: (state: StreamState) => unknown) => {
+    mutate(expected);
+    await file.change(mutate);
+    expect(await file.load()).toEqual(expected);
+  };
+  for (let number = 0; number < 120; number++) {
+    await change((state) => [memberOf(state, `user ${number}`), number % 10 === 0 && memberOf(state, `${number}`)]);
+    await change((state) => markRemoved(state, `user ${number}`));
+    await change((state) => Object.assign(state.authors?.removals.at(-1) ?? {}, { until: `${number}` }));
+    if (number % 7 === 0) await change((state) => markAdmitted(memberOf(state, `user ${number >> 1}`)));
+  }
+  const entry = JSON.parse(rows.get("stream") as string);
+  expect(entry.version, "release 0.8.0 must refuse it").toBe(3);
+  expect((await readRemovalPages(file, entry)).length).toBeLessThan(20);
+  rows.set("stream", JSON.stringify({ ...entry, removalsPage: "0".repeat(64) }));
+  await expect(file.load()).rejects.toMatchObject({ code: "admin/state" });
 });
 
 test("concurrent writers lose no entry, and an archived lane keeps its date", async () => {

@@ -412,6 +412,34 @@ for (const kind of ["fast", "standard"] as const)
       expect(await storedText(returned)).not.toContain("missed");
     });
 
+for (const wasReplaced of [false, true])
+  test(`a lost message of ${wasReplaced ? "a forgotten" : "the restored"} stream leaves a device`, async (world) => {
+    const { team } = await startChat(world);
+    const { createStream, recoverStream } = team.server.imports.admin;
+    const recover = async (from: Folder) => {
+      team.provider.restart(from);
+      team.admin = (await recoverStream({ ...team.owner, confirm })).stream;
+    };
+    await world.sleep(5_000);
+    const backup = team.provider.folder.copy();
+    if (wasReplaced) await recover(backup.copy());
+    const { position } = await (await (await (await team.join("dan")).messages("chat")).append("too late")).durable;
+    const tab = team.device("ben").open();
+    await (await openList(world, await tab.imports.remuda.connect("/access")))(...CHAT, "too late");
+    await tab.close();
+    await recover(backup);
+
+    const other = await createStream({ ...team.owner, name: "other" });
+    const foreign = await put(await other.connect(), "text");
+    expect(await refusal(team.admin.erase(foreign.position))).toMatch("admin/no-message");
+    const returned = tab.device.open();
+    expect(await storedText(returned)).toContain("too late");
+    expect(await team.admin.erase(position)).toMatchObject({ messages: 1, payloads: 0 });
+    await returned.imports.remuda.connect("/access");
+    await world.eventually(async () => expect(await storedText(returned)).not.toContain("too late"));
+    expect((await read(team)).texts).toEqual(CHAT);
+  });
+
 test("archived erasures hold after a restore of the provider and a migration", async (world) => {
   const { team, chat } = await startChat(world);
   const { createStream, migrateStream, recoverStream } = team.server.imports.admin;

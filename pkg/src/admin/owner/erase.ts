@@ -1,5 +1,5 @@
 /** The body of `StreamAdmin.erase`. */
-import { ownPosition, possiblePlacesIn } from "../../access/origin.js";
+import { ownPosition, placeIn, possiblePlacesIn } from "../../access/origin.js";
 import { POSITION, recordPosition } from "../../cbqs/position.js";
 import { invalid } from "../../common/arguments.js";
 import { decode, PART, UPDATE } from "../../documents/message.js";
@@ -16,11 +16,12 @@ import { carryOut, type FoundRecord, findRecords } from "./erasure-orders.js";
 import { settleErasures } from "./erasures.js";
 import { eraseInPredecessors } from "./inherited-erasures.js";
 import { describeLanes } from "./lost-messages.js";
+import { findLostPositions } from "./lost-positions.js";
 import type { Owner } from "./owner.js";
 
 /** The result of `StreamAdmin.erase`. */
 export interface Erased {
-  /** How many records the positions name. Those that were erased before count too. */
+  /** How many records the positions name. Those that were erased before, or lost in a restore, count too. */
   messages: number;
   /** How many payloads this call has erased. All payloads of a packed record go together. */
   payloads: number;
@@ -36,7 +37,7 @@ export interface Erased {
 const ID_DIGITS = 8;
 
 export async function erase(owner: Owner, given: unknown, { files = false }: { files?: boolean }): Promise<Erased> {
-  const positions = toPositions(given);
+  const asked = toPositions(given);
   if (typeof files !== "boolean") throw invalid("files", "true or false", files);
   await owner.chain.registry();
   const { stream } = await owner.read();
@@ -49,6 +50,9 @@ export async function erase(owner: Owner, given: unknown, { files = false }: { f
       "admin/refused",
       `A recovery has replaced this stream. Erase in ${successor}, or by the tenant's name.`,
     );
+  const unplaced = asked.filter((position) => !placeIn(owner.streamId, state.redirection, position));
+  const lost = await findLostPositions(owner, state, unplaced);
+  const positions = asked.filter((position) => !lost.has(position));
   const places = positions.map((position) => possiblePlacesIn(owner.streamId, state.redirection, position));
   const found = new Map((await findRecords(owner, places.flat())).map((record) => [record?.place, record]));
   const candidates = places.map((possible) => possible.flatMap((place) => found.get(place) ?? []));
@@ -82,13 +86,14 @@ export async function erase(owner: Owner, given: unknown, { files = false }: { f
     if (files) erasures.erasedFiles.push(...attached.map((hash) => ({ hash, lane, atMs })));
     for (const hash of [...attached, ...attachments.foreign]) mentioned.add(hash);
   }
+  for (const position of lost) erasures.erasedMessages.push({ position, messageId: position.slice(-ID_DIGITS), atMs });
   const goneAtMs = await decide(owner, erasures);
   const erased = new Set(erasures.erasedFiles.map(({ hash }) => hash));
   const others = [...mentioned].filter((hash) => !erased.has(hash));
   const { erasedFiles = [] } = others.length > 0 ? await readErasures(owner.state, state, ["files"]) : {};
   const erasedBefore = new Set(erasedFiles.map(({ hash }) => hash));
   const keptFiles = others.filter((hash) => !erasedBefore.has(hash));
-  return { messages: positions.length, payloads: countPayloads(records), files: [...erased], keptFiles, goneAtMs };
+  return { messages: asked.length, payloads: countPayloads(records), files: [...erased], keptFiles, goneAtMs };
 }
 
 /** Stores the decision, and applies it to every stream of the tenant. Returns the time by which the disk has no remains. */

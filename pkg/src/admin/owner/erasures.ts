@@ -62,7 +62,7 @@ export async function ordersOf(owner: Owner, { erasedMessages = [], erasedFiles 
   const records = placed.flatMap(({ messageId, atMs }, index) => {
     const record = found[index];
     // After a restore, the place may have another record.
-    return record?.messageId === messageId && record.erasedAtMs === null ? [{ ...record, atMs }] : [];
+    return record?.messageId.startsWith(messageId) && record.erasedAtMs === null ? [{ ...record, atMs }] : [];
   });
   const located = await findFiles(
     owner,

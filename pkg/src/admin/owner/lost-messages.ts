@@ -106,7 +106,7 @@ async function findLost(owner: Owner, redirection: Redirection, all: ErasedMessa
 }
 
 /** Whether a recovery has found no record at this position. An expired record and one beyond the maps do not count. */
-function wasLeftOut(streamId: string, redirection: Redirection, position: string): boolean {
+export function wasLeftOut(streamId: string, redirection: Redirection, position: string): boolean {
   const origin = originOfPosition(currentForm(streamId, redirection, position));
   const generation = prefixesOf(streamId, redirection).indexOf(origin.prefix);
   // The restored backup is older than the record's stream.

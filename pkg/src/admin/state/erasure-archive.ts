@@ -1,12 +1,5 @@
-/**
- * The earlier entries of a stream's lists of erasures. Its state keeps only the latest, so a new one rewrites few others.
- *
- * A page never changes. Its key is its digest, and it names the page before it. Two states therefore never disagree
- * about a page, and a process can cache it. A page is stored before the state names it.
- */
+/** The earlier entries of a stream's lists of erasures lie in pages. Only the calls that need them read those. */
 import { chunks } from "../base/each.js";
-import { adminError } from "../base/error.js";
-import { sha256Hex } from "../base/keys.js";
 import {
   type ArchiveEnd,
   addErasures,
@@ -17,19 +10,17 @@ import {
   KINDS,
   LISTS,
 } from "./erasures.js";
+import { readPage, writePage } from "./pages.js";
 import type { StateFile, StreamState } from "./state.js";
 
 /** A list is archived once the state has this many of its entries. */
 const MAX_OWN_ENTRIES = 64;
 const MAX_PAGE_ENTRIES = 1_024;
-const MAX_CACHED_ENTRIES = 250_000;
 
 /** Entries of one list. */
 interface Page extends Erasures {
   previous?: ArchiveEnd | undefined;
 }
-
-const cache = { pages: new Map<string, Page>(), entries: 0 };
 
 /** The entries of these lists in their order, without the first `after` of each. It reads only the pages that have some. */
 export async function readErasures(
@@ -44,7 +35,7 @@ export async function readErasures(
     const parts: Erasures[] = [state];
     let end = state.archived?.[kind];
     while (end && end.count > skipped) {
-      const page = await readPage(file, end.page, kind);
+      const page: Page = await readPage<Page>(file, end.page, LISTS[kind]);
       parts.push(page);
       end = page.previous;
     }
@@ -129,23 +120,4 @@ export async function archiveErasures(file: StateFile, seen: StreamState): Promi
 
 function datesOf({ deletedAtMs = {} }: Erasures, lanes: string[]): Record<string, number> {
   return Object.fromEntries(lanes.map((lane) => [lane, deletedAtMs[lane] as number]));
-}
-
-async function writePage(file: StateFile, page: Page): Promise<string> {
-  const key = await sha256Hex(`remuda/erasure-page/v1\n${JSON.stringify(page)}`);
-  await file.changeEntry(key, async () => page);
-  return key;
-}
-
-async function readPage(file: StateFile, key: string, kind: ErasureKind): Promise<Page> {
-  const cached = cache.pages.get(key);
-  if (cached) return cached;
-  const page = await file.entry<Page>(key);
-  const entries = page?.[LISTS[kind]];
-  if (!page || !entries)
-    throw adminError("admin/state", `it lacks the erasures in its entry ${key}; restore that entry`);
-  if (cache.entries >= MAX_CACHED_ENTRIES) Object.assign(cache, { pages: new Map(), entries: 0 });
-  cache.pages.set(key, page);
-  cache.entries += entries.length;
-  return page;
 }

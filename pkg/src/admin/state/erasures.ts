@@ -3,6 +3,7 @@
 export interface ErasedMessage {
   /** The same in every stream of the tenant. */
   position: string;
+  /** Only its first digits, if a restore had lost the message before its erasure. */
   messageId: string;
   atMs: number;
   /** The hashes of its files, for a later call that erases those too. */

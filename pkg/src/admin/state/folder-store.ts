@@ -102,7 +102,7 @@ export async function folderEntries(folder: string): Promise<Map<string, string>
       entries.set(key, value);
     }
   }
-  // An entry may name a page of erasures that was written after the last listing.
+  // An entry may name a page that was written after the last listing.
   for (const key of await folderKeys(folder)) if (!entries.has(key)) entries.set(key, await read(key));
   return entries;
 }

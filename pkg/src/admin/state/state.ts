@@ -9,6 +9,7 @@ import type { Archived, ErasureCounts, Erasures } from "./erasures.js";
 import type { PinnedFacts } from "./facts.js";
 import { ACTIVE, type Life } from "./life-cycle.js";
 import { noteOrderCount } from "./order-counts.js";
+import { joinRemovals, type RemovalPages, readRemovalPages, splitRemovals } from "./removal-archive.js";
 import { decodeState, encodeState, STATE_VERSION, versionOf } from "./stored-format.js";
 
 /** Where a copy has put the records of its source. */
@@ -253,7 +254,7 @@ export class StateFile {
   }
 
   async load(): Promise<StreamState> {
-    const state = parse(await this.#get());
+    const { state } = await this.#open(await this.#get());
     noteOrderCount(this.key, state.appliedErasures?.orders);
     return state;
   }
@@ -263,12 +264,20 @@ export class StateFile {
     const text = await this.#get();
     const version = text === null ? null : versionOf(text);
     if (version === null) return null;
-    return version < STATE_VERSION ? this.change((state) => state) : parse(text);
+    return version < STATE_VERSION ? this.change((state) => state) : (await this.#open(text)).state;
   }
 
   /** Reads another entry of the same store. */
   entry<T>(key: string): Promise<T | null> {
     return guarded(async () => JSON.parse((await this.#store.get(key)) ?? "null"));
+  }
+
+  /** Stores an entry whose key decides its text, so it needs no lock. */
+  putEntry(key: string, text: string): Promise<void> {
+    return untilStored(async () => {
+      const expected = await this.#get(key);
+      return expected === text || this.#swap(key, expected, text);
+    });
   }
 
   /** Replaces another entry by the result of `replace`, which runs again after a conflict. */
@@ -299,14 +308,20 @@ export class StateFile {
       let result: T | undefined;
       await untilStored(async () => {
         const expected = await this.#get();
-        const state = parse(expected);
+        const { state, pages } = await this.#open(expected);
         result = mutate(state);
         noteOrderCount(this.key, state.appliedErasures?.orders);
-        const value = encodeState(state);
+        const value = encodeState(await splitRemovals(this, state, pages));
         return value === expected || this.#swap(this.key, expected, value);
       });
       return result as T;
     });
+  }
+
+  async #open(text: string | null): Promise<{ state: StreamState; pages: RemovalPages }> {
+    const stored = parse(text);
+    const pages = await readRemovalPages(this, stored);
+    return { state: joinRemovals(stored, pages), pages };
   }
 
   #get(key = this.key): Promise<string | null> {

@@ -1,15 +1,16 @@
 /** The text of an entry in the owner's state. Every release refuses an entry of a later version than its own. */
 import { describe } from "../../common/common-error.js";
 import { adminError } from "../base/error.js";
+import type { PagedState } from "./removal-archive.js";
 import type { StreamState } from "./state.js";
 import { fromVersion1, type Version1 } from "./version-1.js";
 
 export const STATE_VERSION = 2;
-/** The version of an entry with archived erasures. Release 0.8.0 would overlook those, and could revive their data. */
+/** The version of an entry that names a page. Release 0.8.0 would overlook its erasures and removals. */
 const ARCHIVING_VERSION = 3;
 
 /** Keeps unknown fields. Throws `admin/state` for a damaged or newer entry. */
-export function decodeState(text: string): StreamState {
+export function decodeState(text: string): PagedState {
   const entry = parse(text);
   if (entry instanceof Error) throw entry;
   if (entry.version > ARCHIVING_VERSION)
@@ -17,8 +18,8 @@ export function decodeState(text: string): StreamState {
   return entry.version === 1 ? fromVersion1(entry) : { ...entry, version: STATE_VERSION };
 }
 
-export function encodeState(state: StreamState): string {
-  return JSON.stringify(state.archived ? { ...state, version: ARCHIVING_VERSION } : state);
+export function encodeState(state: PagedState): string {
+  return JSON.stringify(state.archived || state.removalsPage ? { ...state, version: ARCHIVING_VERSION } : state);
 }
 
 /** Null for a damaged entry, and for any other text. */
