@@ -1,7 +1,7 @@
 /** Keeps an open client's grant and data keys current: from the endpoint, and from the answers that other tabs have stored. */
 
 import type { Admission } from "../cbqs/access-rules.js";
-import type { FileErasure } from "../cbqs/erasure-types.js";
+import type { EraseRequest, FileErasure } from "../cbqs/erasure-types.js";
 import { haltIfDeleted, isDeleted, watchConnection } from "../cbqs/outages.js";
 import type { Port } from "../cbqs/port.js";
 import type { Remuda } from "../cbqs/remuda.js";
@@ -114,7 +114,10 @@ export class Renewal {
       session.facts = this.answer.facts;
     };
     const canRenew = (): Promise<boolean> => this.#canRenew(remuda);
-    session.extend({ refresh, canRenew, eraseFile: (hash) => this.#eraseFile(remuda, hash) });
+    // An endpoint that calls `access` itself erases no file.
+    const eraseFile = async (hash: string): Promise<FileErasure> =>
+      (await this.#askOwner(remuda, { eraseFile: hash })).fileErasure ?? "not-erased";
+    session.extend({ refresh, canRenew, eraseFile, askOwner: (more) => this.#askOwner(remuda, more) });
     askers.set(session, (authorIds) => this.#askForTab(remuda, authorIds));
     watchRights(remuda, () => this.#isCurrent(remuda));
     watchConnection(remuda, async (signal) => {
@@ -167,10 +170,10 @@ export class Renewal {
     return isCurrent;
   }
 
-  /** An endpoint that calls `access` itself erases nothing. */
-  async #eraseFile(remuda: Remuda, eraseFile: string): Promise<FileErasure> {
+  async #askOwner(remuda: Remuda, more: { erase?: EraseRequest; eraseFile?: string }): Promise<AccessAnswer> {
     if (!this.#isConfirmed) throw RemudaError.client("client/access-unreachable", "it has not confirmed the user yet");
-    return (await this.#askOrHalt(remuda, TIMEOUT_MS, { eraseFile })).fileErasure ?? "not-erased";
+    if (more.erase) more.erase.user = this.answer.user;
+    return this.#askOrHalt(remuda, TIMEOUT_MS, more);
   }
 
   #askOrHalt(remuda: Remuda, timeoutMs: number, more?: object): Promise<AccessAnswer> {

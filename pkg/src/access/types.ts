@@ -1,5 +1,5 @@
 import type { AuthorsAnswer } from "../cbqs/author-types.js";
-import type { FileErasure } from "../cbqs/erasure-types.js";
+import type { EraseAnswer, FileErasure } from "../cbqs/erasure-types.js";
 import type { ConnectOptions, DurableAppend, OwnerFacts } from "../cbqs/types.js";
 import type { Send } from "../common/retry-after.js";
 import type { Sessions } from "../runtime/sign-out/sessions.js";
@@ -130,6 +130,8 @@ export interface AccessAnswer {
   isLossReported?: boolean;
   /** @internal The answer to a request with `eraseFile`. */
   fileErasure?: FileErasure;
+  /** @internal The answer to a request with `erase`. */
+  erasure?: EraseAnswer;
   /** @internal The client adds the token that obtained this answer. */
   credential?: Credential | undefined;
   /**

@@ -5,11 +5,11 @@ import { laneOfRescued } from "../documents/rescued-edits.js";
 import type { Row } from "../documents/row-store.js";
 import { documentTableOf } from "../documents/table.js";
 import { earlyEdits, rescuedIds, type Typists } from "../keys/document-rows.js";
-import type { UserStore } from "../keys/user-store.js";
+import { erasureRequestsOf, type UserStore } from "../keys/user-store.js";
 
 /** What a user has stored on this device, and no provider has confirmed. */
 export interface UnsentCounts {
-  /** Appends that wait, or have failed and were not dismissed, and the queued sends of topics. */
+  /** Appends that wait, or have failed and were not dismissed, requests to erase a message, and the queued sends of topics. */
   appends: number;
   /** Documents with such edits. */
   documents: number;
@@ -37,7 +37,7 @@ export async function countWork(account: Account, unsentLanes: UnsentLanes): Pro
   const ids = new Set(ownKeys.map(([, , , id]) => id));
   const uncopied = keys.filter(([, , , id]) => !ids.has(id?.split(" ").at(-1)));
   const edited = new Set<string>(earlyEdits(uncopied, typists).names);
-  let appends = 0;
+  let appends = (await erasureRequestsOf(store).names()).length;
   let files = 0;
   for (const key of ownKeys) {
     const [owner, kind, lane = ""] = key;

@@ -19,6 +19,7 @@ export type { AdminKeyRotation } from "./members/admin-key.js";
 export type { RemovalOptions } from "./members/revocation.js";
 export type { DeletedDocument, DocumentName } from "./owner/documents.js";
 export type { Erased } from "./owner/erase.js";
+export type { ErasedAuthor } from "./owner/erase-author.js";
 export type { MovedOriginals } from "./owner/erase-moved.js";
 export type { ChainOptions, Submit } from "./provider/chain.js";
 export type { GrantRequest, Issuer, Permissions } from "./provider/grants.js";

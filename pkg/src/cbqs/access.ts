@@ -16,6 +16,8 @@ export interface Rights {
   /** The ids of the lanes that the verbs apply to. `Remuda.lane` gives the id of a name. */
   readonly lanes: readonly string[] | "all";
   readonly closeLanes: boolean;
+  /** Whether the user may erase their own messages. With the role `admin`, it is any message. */
+  readonly mayErase: boolean;
 }
 
 /** The current rights. It emits `change` after they have changed, in every tab. A renewal with the same rights emits nothing. */
@@ -55,10 +57,10 @@ export function openAccess(remuda: Remuda): Access {
 
 /** The worker has decoded the grant already, so it is canonical. */
 export function rightsOf(user: string, given: Uint8Array | null): Rights {
-  if (!given) return { user, role: null, verbs: [], lanes: [], closeLanes: false };
-  const { verbs, lanes, closeLanes } = scopeOf(given);
+  if (!given) return { user, role: null, verbs: [], lanes: [], closeLanes: false, mayErase: false };
+  const { verbs, lanes, closeLanes, mayErase } = scopeOf(given);
   const role = verbs.includes("GROUP_ADMIN") ? "admin" : verbs.includes("APPEND") ? "editor" : "viewer";
-  return { user, role, verbs, lanes, closeLanes };
+  return { user, role, verbs, lanes, closeLanes, mayErase };
 }
 
 /** Whether the grant `before` allows anything that `after` does not. Their limits do not count. */
@@ -76,7 +78,7 @@ export function hasLostRights(before: Uint8Array, after: Uint8Array): boolean {
 
 function scopeOf(
   given: Uint8Array,
-): Pick<Rights, "verbs" | "lanes" | "closeLanes"> & { group: string; readOldEdits: boolean } {
+): Pick<Rights, "verbs" | "lanes" | "closeLanes" | "mayErase"> & { group: string; readOldEdits: boolean } {
   const grant = new Uint8Array(given);
   const view = new DataView(grant.buffer);
   const hex = (at: number, length: number): string => bytesToHex(grant.subarray(at, at + length));
@@ -92,5 +94,6 @@ function scopeOf(
     lanes: scope === ANY_LANE ? "all" : Array.from({ length }, (_, index) => hex(lanesAt + 32 * index, 32)),
     closeLanes: verbs.includes("LANE_ADMIN") && !(flags & 1),
     readOldEdits: (flags & 16) > 0,
+    mayErase: (flags & 32) > 0,
   };
 }

@@ -36,6 +36,30 @@ export type ListedOrder = VerifiedOrder & { id: string; bytes: Uint8Array; place
 /** @internal The owner's answer to a member who deletes a file. Without an erasure, only the provider deletes it. */
 export type FileErasure = "erased" | "denied" | "not-erased";
 
+/** The result of erasing a message from a page. */
+export interface Erasure {
+  /** The hashes of the files that were erased with it. */
+  files: string[];
+  /** The hashes of the files that it or its edits name, and that stay. With `files: true`, another member has uploaded those. */
+  keptFiles: string[];
+}
+
+/** @internal The `erase` of a request for access. Without `message`, it is for the lane's changes whose message is erased. */
+export interface EraseRequest {
+  /** The user of the last answer. `askOwner` adds it. */
+  user?: string | undefined;
+  streamId: string;
+  lane: string;
+  message?: { id: string; position: string | null; files: boolean };
+}
+
+/** @internal */
+export interface EraseAnswer extends Partial<Erasure> {
+  outcome: "erased" | "denied" | "no-message" | "busy";
+  /** The number of the stream's orders since. */
+  orders: number;
+}
+
 /** The owner's signed order to erase earlier records or files of its lane. This client's stored records are erased already. */
 export type ErasureOrderItem = ErasureFields &
   Proven & {

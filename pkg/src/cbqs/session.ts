@@ -5,7 +5,7 @@ import { type Table, UserStore } from "../keys/user-store.js";
 import { Sessions, type UserSession } from "../runtime/sign-out/sessions.js";
 import type { CertificateSource } from "./author-types.js";
 import type { ChainReader } from "./chain-reader.js";
-import type { FileErasure } from "./erasure-types.js";
+import type { EraseAnswer, EraseRequest, FileErasure } from "./erasure-types.js";
 import type { WorkerOptions } from "./options.js";
 import type { Lineage } from "./position.js";
 import type { Remuda } from "./remuda.js";
@@ -72,6 +72,12 @@ interface Extensions {
   carryEdits?: () => Promise<void>;
   /** Asks the owner to erase a stored file. */
   eraseFile?: (hash: string) => Promise<FileErasure>;
+  /** Asks the access endpoint once, for the client's own user. */
+  askOwner?: (fields: {
+    erase?: EraseRequest;
+  }) => Promise<{ erasure?: EraseAnswer | undefined; signedInAtMs?: number }>;
+  /** Applies the provider's list of orders. It tries until it succeeds or the client ends. */
+  applyOrders?: () => Promise<unknown>;
   /** The option of `connect(url)`. */
   keepsUnsentEdits?: boolean;
   /** On a successor stream: the nonce of the copy of the lane that a nonce had before. `isLookup` is set for `laneId`. */
@@ -175,6 +181,14 @@ export class Session {
 
   get eraseFile(): Extensions["eraseFile"] {
     return this.#extensions.eraseFile;
+  }
+
+  get askOwner(): Extensions["askOwner"] {
+    return this.#extensions.askOwner;
+  }
+
+  get applyOrders(): Extensions["applyOrders"] {
+    return this.#extensions.applyOrders;
   }
 
   get keepsUnsentEdits(): Extensions["keepsUnsentEdits"] {

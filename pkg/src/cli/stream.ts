@@ -3,8 +3,10 @@ import { parseArgs } from "node:util";
 import { each } from "../admin/base/each.js";
 import { nullIfLost } from "../admin/base/error.js";
 import { checkOwnerKeys } from "../admin/base/keys.js";
+import { type ErasedAuthor, neverAuthor } from "../admin/owner/erase-author.js";
 import { readGap } from "../admin/owner/expiry.js";
 import { isClosed, requireCurrent } from "../admin/state/generation.js";
+import { mayHaveAdmitted } from "../admin/state/members.js";
 import { unknownStream } from "../admin/state/standing.js";
 import { isBlank, StateFile } from "../admin/state/state.js";
 import type { ConfigChanges, DocumentName, LocateOptions, StreamAdmin, StreamClass, StreamUsage } from "../admin.js";
@@ -97,8 +99,10 @@ export const USAGE = `remuda stream ACTION ... [OPTIONS]
   delete-document NAME DOCUMENT --yes [--lane]
                         erases its edits, snapshots and files
   erase NAME POSITION... --yes [--files]
-                        erases messages by their positions; every proof stays valid, and an audit reports them
+                        erases messages with their edits and reactions; every proof stays valid, and an audit reports them
                         --files: also the files that their authors have attached
+  erase-author (NAME | --all) USER --yes
+                        erases every record and file of that user, and names what stays; remove the member first
   restore-document NAME DOCUMENT [--lane]
                         reopens it and merges its kept history; exits 1 if content may be lost; needs the package yjs
                         with --lane, DOCUMENT is the id of its lane, or the start of that id
@@ -154,8 +158,10 @@ interface Action {
   options?: (keyof Values)[];
   /** Why it needs `--yes`. */
   warning?: string;
-  /** Runs in place of `run` with `--all`, which takes no argument. */
-  runAll?(values: Values): Promise<number>;
+  /** Runs in place of `run` with `--all`, which stands for the first argument. */
+  runAll?(values: Values, ...args: string[]): Promise<number>;
+  /** The number of arguments of `runAll`. Defaults to none. */
+  allCount?: number;
   /** Resolves to the exit code. */
   run(values: Values, ...args: string[]): Promise<number>;
 }
@@ -314,6 +320,17 @@ const ACTIONS: Record<string, Action> = {
       return report(values, erased, `${counts} ${describeRemains(erased)}`);
     },
   },
+  "erase-author": {
+    counts: [2],
+    allCount: 1,
+    options: ["yes"],
+    warning: "This erases the user's records and files for good.",
+    async run(values, name, user) {
+      const erased = await (await open(values, name)).eraseAuthor(user);
+      return report(values, erased, `${describeAuthor(erased)} ${describeRemains(erased)}`);
+    },
+    runAll: eraseAuthorInAll,
+  },
   "restore-document": { counts: [2], options: ["lane"], run: restore },
   "copy-state": {
     counts: [1],
@@ -351,20 +368,53 @@ export async function run(args: string[]): Promise<number> {
   const action = Object.hasOwn(ACTIONS, name) ? ACTIONS[name] : undefined;
   const isComplete = action?.counts === "one or more" ? rest.length > 0 : action?.counts.includes(rest.length);
   const runAll = values.all ? action?.runAll : undefined;
-  if (!action || !(runAll ? rest.length === 0 : isComplete)) throw new Error(`usage: ${USAGE}`);
+  if (!action || !(runAll ? rest.length === (action.allCount ?? 0) : isComplete)) throw new Error(`usage: ${USAGE}`);
   const stray = Object.keys(values).find(
     (option) => !(option in OWNER_OPTIONS) && !["json", runAll && "all", ...(action.options ?? [])].includes(option),
   );
   if (stray) throw new Error(`--${stray} does not apply to \`${name}\`.`);
   if (action.warning && !values.yes && !values["dry-run"]) throw new Error(`${action.warning} Add --yes.`);
   const complete = await withOwnerFiles(values);
-  return runAll ? runAll(complete) : action.run(complete, ...rest);
+  return runAll ? runAll(complete, ...rest) : action.run(complete, ...rest);
 }
 
 function describeRemains({ goneAtMs }: { goneAtMs: number }): string {
   if (goneAtMs === Infinity)
     return "Nobody can read it any more, but PostgreSQL's files still have it. `VACUUM FULL remuda_rows` removes it from the table, and blocks every stream meanwhile.";
   return `The provider's data folder has no remains from ${new Date(goneAtMs).toJSON()} on.`;
+}
+
+function describeAuthor(erased: ErasedAuthor): string {
+  const { records, related, files, keptDocuments, keptFiles, unattributed, hasGap } = erased;
+  const sentences = [
+    `Records erased: ${records + related}. Files erased: ${files.length}.`,
+    keptDocuments.length > 0 && `The user's edits stay in the documents ${keptDocuments.join(", ")}.`,
+    keptFiles.length > 0 && `These files of other members stay: ${keptFiles.join(", ")}.`,
+    unattributed > 0 && `Records without a known author stay: ${unattributed}.`,
+    hasGap && "Devices and documents can still have the content of expired records.",
+  ];
+  return sentences.filter(Boolean).join(" ");
+}
+
+/** It also reaches the tenants that no stream set has opened. */
+async function eraseAuthorInAll(values: Values, user: string): Promise<number> {
+  const erased = new Map<string, ErasedAuthor>();
+  const keptTenants: string[] = [];
+  const all = await listTenants(await readOwner(values));
+  const stored = all.filter(({ status }) => status !== "deleted" && status !== "moved");
+  await each(stored, PARALLEL_CHANGES, async ({ name, streamId, status }) => {
+    const state = await new StateFile(stateStore(values.state), streamId).load();
+    if (!mayHaveAdmitted(state, user)) return;
+    if (status === "closed" || !state.authors) keptTenants.push(name);
+    else erased.set(name, await (await openCurrent({ name }, values)).eraseAuthor(user));
+  });
+  if (erased.size + keptTenants.length === 0) throw neverAuthor(user);
+  const lines = [
+    ...[...erased].map(([name, result]) => `${quoted(name)}: ${describeAuthor(result)} ${describeRemains(result)}`),
+    ...keptTenants.map((name) => `${quoted(name)}: Nothing was erased, because it is closed or has no authors.`),
+  ];
+  await report(values, { tenants: Object.fromEntries(erased), keptTenants }, lines.join("\n"));
+  return keptTenants.length > 0 ? INCOMPLETE : 0;
 }
 
 async function create(values: Values, name: string): Promise<number> {

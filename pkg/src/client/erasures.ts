@@ -5,6 +5,7 @@ import type { Remuda } from "../cbqs/remuda.js";
 import type { FollowedEvent } from "../cbqs/store/types.js";
 import { RemudaError } from "../common/error.js";
 import { endsWithin } from "../common/scheduling.js";
+import { erasureRequestsOf } from "../keys/user-store.js";
 
 type Forget = typeof import("./forget.js");
 
@@ -20,7 +21,6 @@ function load(): Promise<Forget> {
 /** A client that starts without stored data needs only the orders that come later. */
 export function followErasures(remuda: Remuda, hasStoredData: boolean, keepsUnsentEdits = false): Remuda {
   const { session } = remuda;
-  session.extend({ keepsUnsentEdits });
   // A deploy may remove the script before it is needed. The work that then lacks it reports the cause.
   if (globalThis.document) void Promise.allSettled([load()]);
   const run = (work: (module: Forget) => Promise<void>): Promise<unknown> => {
@@ -34,6 +34,12 @@ export function followErasures(remuda: Remuda, hasStoredData: boolean, keepsUnse
   };
   const fetchOrders = async (isClaimed: boolean): Promise<unknown> =>
     session.authority && run((module) => module.fetchOrders(remuda, isClaimed));
+  session.extend({ keepsUnsentEdits, applyOrders: () => fetchOrders(true) });
+  const resume = (names: string[]): unknown => names.length > 0 && run((module) => module.resumeErasures(remuda));
+  if (hasStoredData && session.askOwner)
+    erasureRequestsOf(session.store)
+      .names()
+      .then(resume, (thrown: unknown) => remuda.ended || remuda.report(thrown));
   const take = (orders: VerifiedOrder[]): unknown =>
     orders.length > 0 && run((module) => module.takeOrders(remuda, orders));
   let known = hasStoredData ? undefined : session.facts?.erasures;

@@ -7,7 +7,7 @@ export { RemudaError } from "../common/error.js";
 export type { DenialReason } from "../common/failure.js";
 export type { ClientCode, ErrorCode, KnownError, RemedyOf } from "../common/error.js";
 export type { ConsumeOptions } from "../cbqs/consume.js";
-export type { ErasedItem, ErasureOrderItem } from "../cbqs/erasure-types.js";
+export type { ErasedItem, Erasure, ErasureOrderItem } from "../cbqs/erasure-types.js";
 export { Delivery, GroupIterator, UNDECRYPTABLE } from "../cbqs/group.js";
 export type * from "../cbqs/group-types.js";
 export { generateHolderKey } from "../keys/holder-key.js";

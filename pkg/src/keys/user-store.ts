@@ -107,6 +107,11 @@ export function partitionsOf(store: UserStore): Table {
   return store.table("partition:");
 }
 
+/** The user's requests to erase a message that have no answer yet. Each row's name starts with its stream's id. */
+export function erasureRequestsOf(store: UserStore): Table {
+  return store.table("erase:");
+}
+
 /** The user whom an endpoint last named for the keys that `store` is named after. A doubted one may have been replaced by a refused visitor. */
 export function lastUser(store: UserStore): Promise<{ user: string; isDoubted?: boolean } | undefined> {
   return store.table().get("user");

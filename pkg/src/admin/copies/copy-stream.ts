@@ -109,7 +109,7 @@ async function copyContent(from: Side, to: Side | null, progress: Progress, purp
       });
     },
     erasedIds: new Map(erasedMessages.filter((it) => it.lacksOrigin).map((it) => [it.messageId, it.atMs])),
-    erase: (records: { place: string; atMs: number }[]) => eraseAt((to as Side).admin.owner, records),
+    erase: (records: { place: string; atMs: number }[]) => eraseAt((to as Side).admin.owner, records, erasedMessages),
     places,
     progress,
   };

@@ -8,9 +8,11 @@ import { RemudaError } from "../../common/error.js";
 import { hexToBytes } from "../../common/hex.js";
 import { jsonObject, readBounded } from "../../common/http.js";
 import { limited } from "../../common/scheduling.js";
+import { orNull } from "../../files/references.js";
 import { adminError } from "../base/error.js";
 import { publicKeyHex } from "../base/keys.js";
 import { type AccessRequest, type Admission, checkAuthorIds } from "../members/access.js";
+import { checkEraseRequest } from "../members/erase-requests.js";
 import { isSameAdmission, parseToken, type RenewalToken } from "../members/renewal-token.js";
 import { ownRevocations } from "../members/revocation.js";
 import { resumeWithdrawal, withdraw } from "../members/withdrawals.js";
@@ -195,6 +197,8 @@ async function admit(
   const hash = body?.eraseFile;
   if (hash !== undefined && (typeof hash !== "string" || !/^[\da-f]{64}$/.test(hash)))
     return refusal(400, "invalid-hash", "`eraseFile` must be the hash of a file.");
+  const erase = orNull(() => checkEraseRequest(body?.erase));
+  if (erase === null) return refusal(400, "invalid-erase", "`erase` must name a stream, a lane and perhaps a message.");
   let keys: { holderKey: string; memberKey: string; authorIds: string[] };
   try {
     keys = {
@@ -213,6 +217,7 @@ async function admit(
   const asked: AccessRequest = {
     ...admission,
     ...keys,
+    erase,
     envelopes: body?.envelopes !== false,
     signal: request.signal,
     checkAge: (revokedAtMs) => checkAge(revokedAtMs, decidedAtMs),

@@ -52,6 +52,8 @@ export interface AuthorLookup {
    * Otherwise its first request after a rotation also waits until the key stream has the new key for it.
    */
   envelopes?: boolean | undefined;
+  /** Pass on the `erase` of the client's request. It asks for an erasure, which `access` checks and carries out. */
+  erase?: unknown;
 }
 
 export interface AccessRequest extends Admission, Omit<GrantRequest, keyof Admission>, AuthorLookup, Abortable {
@@ -124,6 +126,8 @@ export class Access {
     const { stream } = current;
     const summarized = summarizing ?? owner.summaries.update(stream);
     const facts = await owner.clientFacts(state);
+    // Without authors, nothing shows whose message a record is, or who has asked.
+    const granted = { ...withRole(request), ...(!state.authors && { mayErase: false }) };
     const answer: AccessAnswer = {
       version: 1,
       context: await owner.chain.context(),
@@ -132,7 +136,7 @@ export class Access {
       providerKey: stream.providerSigningKey,
       ...(await owner.authorityOption()),
       ...owner.chain.publicAddress(current),
-      grant: bytesToHex(await owner.grant(stream, withRole(request), memberHolder(state.authors))),
+      grant: bytesToHex(await owner.grant(stream, granted, memberHolder(state.authors))),
       user,
       renewalToken: await issueToken(owner, stream, request),
       ...(signIn && { signIn }),

@@ -57,8 +57,9 @@ function admissionDigest(owner: Owner, admitted: Admission): Promise<string> {
   const { maxMessageBytes, maxAppendBytesPerSec, maxInFlight, maxLaneCreatesPerMin } = admitted;
   const lists = [verbs, lanes, documents].map((list) => (Array.isArray(list) ? [...list].sort() : list));
   const limits = [maxMessageBytes, maxAppendBytesPerSec, maxInFlight, maxLaneCreatesPerMin].map(String);
-  // Devices have stored digests without this right.
-  const added = admitted.readOldEdits === undefined ? [] : [admitted.readOldEdits];
+  // Devices have stored digests without these rights.
+  const added: unknown[] = admitted.readOldEdits === undefined ? [] : [admitted.readOldEdits];
+  if (admitted.mayErase) added.push("mayErase");
   const text = JSON.stringify([user, sessionId, role, closeLanes, group, lists, limits, ...added]);
   return owner.keyedDigest(`remuda/admission/v1\n${text}`);
 }

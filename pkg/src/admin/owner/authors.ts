@@ -118,6 +118,16 @@ export class Certificates {
     return (authors && (await this.#find([id], authors))[0]?.user) ?? null;
   }
 
+  /**
+   * The id of the certificate by which an erasure order names a user. Its key signs nothing, and has no right.
+   * That key derives from the root, so the provider cannot test a guess of the name.
+   */
+  async askerId(user: string): Promise<string> {
+    const seed = await this.owner.derive(`remuda/asker-key/v1\n${this.owner.streamId}\n${user}`);
+    const key = await this.owner.chain.platform.use((wasm) => wasm.publicKey(seed));
+    return this.#register({ user, key, tenure: 0, rights: { spans: [], generation: 0, needsStamps: true } });
+  }
+
   /** Makes the owner's client sign and check payloads. */
   attach(remuda: Remuda, first: AuthorsState): void {
     const { publicKey, privateKey } = this.authority;
@@ -155,8 +165,8 @@ export class Certificates {
     return signTerms(answer, challenge, { key: this.authority.privateKey, streamId: this.owner.streamId, redirection });
   }
 
-  /** Stores a certificate of the owner's own key, which has no rights to record. */
-  async #register(statement: Statement): Promise<string> {
+  /** Stores a certificate whose key the owner holds, and whose rights never change. */
+  async #register(statement: CertificateEntry): Promise<string> {
     const id = await certificateId(this.owner.streamId, statement);
     if (await this.#entry(id)) return id;
     await this.#copies.store(id, statement);

@@ -1,9 +1,10 @@
 /** Signs erasure orders, and has the provider carry them out. `spec/ERASURE.md` has the rules. */
 import { hexToBytes } from "../../common/hex.js";
 import type { PlaceKey } from "../../common/place.js";
-import { chunks, mapParallel } from "../base/each.js";
+import { chunks, groupBy, mapParallel } from "../base/each.js";
 import { adminError } from "../base/error.js";
 import { type LocatedFile, type LocatedRecord, locate, postOrders } from "../provider/operator.js";
+import type { ErasedMessage } from "../state/erasures.js";
 import type { Owner } from "./owner.js";
 
 /** The most records or files in one order, and in one request to locate them. */
@@ -12,7 +13,14 @@ const PARALLEL_LOOKUPS = 4;
 /** This many orders fit into one request. */
 const ORDERS_PER_REQUEST = 128;
 
-export type Order = { lane: string; atMs: number } & (
+/** The fields that the entries of one order share. */
+interface Terms {
+  lane: string;
+  atMs: number;
+  askedBy?: string | undefined;
+}
+
+export type Order = Terms & (
   | { records: NamedRecord[] }
   | { through: PlaceKey }
   | { files: string[] }
@@ -64,43 +72,51 @@ export async function findFiles(owner: Owner, hashes: readonly string[]): Promis
   return pages.flat();
 }
 
-export function recordOrders(records: readonly (NamedRecord & { lane: string; atMs: number })[]): Order[] {
-  return byOrder(records).map(({ lane, atMs, entries }) => ({
-    lane,
-    atMs,
+export function recordOrders(records: readonly (NamedRecord & Terms)[]): Order[] {
+  return byOrder(records).map(({ entries, ...terms }) => ({
+    ...terms,
     records: entries.map(({ place, digest }) => ({ place, digest })),
   }));
 }
 
-export function fileOrders(files: readonly { hash: string; lane: string; atMs: number }[]): Order[] {
-  return byOrder(files).map(({ lane, atMs, entries }) => ({ lane, atMs, files: entries.map(({ hash }) => hash) }));
+export function fileOrders(files: readonly ({ hash: string } & Terms)[]): Order[] {
+  return byOrder(files).map(({ entries, ...terms }) => ({ ...terms, files: entries.map(({ hash }) => hash) }));
 }
 
 /** Groups the entries that can share an order. */
-function byOrder<T extends { lane: string; atMs: number }>(
-  all: readonly T[],
-): { lane: string; atMs: number; entries: T[] }[] {
-  const groups = new Map<string, T[]>();
-  for (const entry of all) {
-    const key = `${entry.lane} ${entry.atMs}`;
-    const group = groups.get(key) ?? [];
-    group.push(entry);
-    groups.set(key, group);
-  }
+function byOrder<T extends Terms>(all: readonly T[]): (Terms & { entries: T[] })[] {
+  const groups = groupBy(all, ({ lane, atMs, askedBy }) => JSON.stringify([lane, atMs, askedBy]));
   const parts = [...groups.values()].flatMap((group) => chunks(group, MAX_TARGETS));
-  return parts.map((entries) => ({ lane: (entries[0] as T).lane, atMs: (entries[0] as T).atMs, entries }));
+  return parts.map((entries) => {
+    const { lane, atMs, askedBy } = entries[0] as T;
+    return { lane, atMs, askedBy, entries };
+  });
+}
+
+/** An order names its asker by a certificate of this stream. */
+async function withAskers(owner: Owner, orders: readonly Order[]): Promise<object[]> {
+  const ids = new Map<string | undefined, string>();
+  for (const user of new Set(orders.flatMap(({ askedBy }) => askedBy ?? [])))
+    ids.set(user, await (await owner.certificates()).askerId(user));
+  return orders.map((order) => ({ ...order, asker: ids.get(order.askedBy) }));
 }
 
 /** Resolves once no read gives the erased data. Without orders, it only asks for the result. */
 export async function carryOut(owner: Owner, orders: readonly Order[]): ReturnType<typeof postOrders> {
-  const [first = [], ...rest] = chunks(await owner.signOrders(orders), ORDERS_PER_REQUEST);
+  const [first = [], ...rest] = chunks(await owner.signOrders(await withAskers(owner, orders)), ORDERS_PER_REQUEST);
   let result = await postOrders(owner, first);
   for (const signed of rest) result = await postOrders(owner, signed);
   return result;
 }
 
-/** Erases the records at places that the owner has read itself. */
-export async function eraseAt(owner: Owner, records: readonly { place: PlaceKey; atMs: number }[]): Promise<void> {
+/** Erases the records at places that the owner has read itself. They are copies of the `originals`, and keep their askers. */
+export async function eraseAt(
+  owner: Owner,
+  records: readonly { place: PlaceKey; atMs: number }[],
+  originals: readonly ErasedMessage[],
+): Promise<void> {
+  const byDate = groupBy(originals, ({ atMs }) => atMs);
+  const byId = new Map(originals.map((original) => [`${original.atMs} ${original.messageId}`, original]));
   const found = await findRecords(
     owner,
     records.map(({ place }) => place),
@@ -108,7 +124,9 @@ export async function eraseAt(owner: Owner, records: readonly { place: PlaceKey;
   const dated = records.map(({ place, atMs }, index) => {
     const record = found[index];
     if (!record) throw adminError("admin/copy-incomplete", `it cannot find the record at ${place}`);
-    return { ...record, atMs };
+    // A copy can have a substitute id.
+    const original = byId.get(`${atMs} ${record.messageId}`) ?? byDate.get(atMs)?.[0];
+    return { ...record, atMs, askedBy: original?.askedBy };
   });
   await carryOut(owner, recordOrders(dated));
 }

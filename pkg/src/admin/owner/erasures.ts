@@ -59,10 +59,10 @@ export async function ordersOf(owner: Owner, { erasedMessages = [], erasedFiles 
     owner,
     placed.map(({ place }) => place),
   );
-  const records = placed.flatMap(({ messageId, atMs }, index) => {
+  const records = placed.flatMap(({ messageId, atMs, askedBy }, index) => {
     const record = found[index];
     // After a restore, the place may have another record.
-    return record?.messageId.startsWith(messageId) && record.erasedAtMs === null ? [{ ...record, atMs }] : [];
+    return record?.messageId.startsWith(messageId) && record.erasedAtMs === null ? [{ ...record, atMs, askedBy }] : [];
   });
   const located = await findFiles(
     owner,
@@ -75,9 +75,9 @@ export async function ordersOf(owner: Owner, { erasedMessages = [], erasedFiles 
 
 /** A restore can lose an erased message before it is copied. Devices may still have it in a replaced stream. */
 function uncopiedOrders({ streamId }: Owner, { redirection }: StreamState, { erasedMessages = [] }: Erasures): Order[] {
-  const uncopied = erasedMessages.flatMap(({ position, atMs }) => {
+  const uncopied = erasedMessages.flatMap(({ position, atMs, askedBy }) => {
     if (placeIn(streamId, redirection, position)) return [];
-    return [{ ...toUncopied(currentForm(streamId, redirection, position)), digest: NO_DIGEST, atMs }];
+    return [{ ...toUncopied(currentForm(streamId, redirection, position)), digest: NO_DIGEST, atMs, askedBy }];
   });
   return recordOrders(uncopied);
 }

@@ -4,69 +4,23 @@
  * A sender that never got its receipt searches the successor's lane for the message's id, and sends it if it is absent.
  * The successor therefore gets an empty record with that id, which is erased like the copy of any erased message.
  */
-import { laneId } from "../../access/lineage.js";
 import { currentForm, ownPosition, placeIn, prefixesOf } from "../../access/origin.js";
 import { copyAt } from "../../access/place-map.js";
 import type { Redirection } from "../../access/types.js";
-import type { Port } from "../../cbqs/port.js";
 import { originOfPosition } from "../../cbqs/position.js";
 import type { Remuda } from "../../cbqs/remuda.js";
-import type { NewLane } from "../../cbqs/types.js";
+import { companionOf } from "../../common/companion.js";
 import { type PlaceKey, placeKey } from "../../common/place.js";
 import { mapParallel, SMALL_REQUESTS } from "../base/each.js";
 import { nullFor } from "../base/error.js";
-import type { StreamRecord } from "../base/types.js";
-import { readUsage } from "../provider/operator.js";
 import { DEFAULT_LANE } from "../records/copy-lanes.js";
 import { Progress } from "../records/copy-progress.js";
 import { readErasures, storeErasures } from "../state/erasure-archive.js";
-import type { ErasedLane, ErasedMessage } from "../state/erasures.js";
-import { findRollback } from "../state/generation.js";
+import type { ErasedMessage } from "../state/erasures.js";
+import { findLane } from "./erased-lanes.js";
 import { findRecords } from "./erasure-orders.js";
 import { settleErasures } from "./erasures.js";
-import { copyOf } from "./inherited-erasures.js";
 import type { Owner } from "./owner.js";
-
-const MAX_KNOWN_LANES = 10_000;
-
-/** By lane id. It spares most erasures a client. */
-const knownLanes = new Map<string, ErasedLane>();
-
-/** By lane id. A stream that cannot serve a client describes only the lanes that this process has seen. */
-export async function describeLanes(
-  owner: Owner,
-  stream: StreamRecord,
-  lanes: string[],
-): Promise<Map<string, ErasedLane>> {
-  const described = new Map<string, ErasedLane>([[DEFAULT_LANE, { nonce: DEFAULT_LANE }]]);
-  for (const lane of lanes) if (knownLanes.has(lane)) described.set(lane, knownLanes.get(lane) as ErasedLane);
-  const unknown = [...new Set(lanes)].filter((lane) => !described.has(lane));
-  if (unknown.length === 0 || !(await servesClients(owner, stream))) return described;
-  if (knownLanes.size >= MAX_KNOWN_LANES) knownLanes.clear();
-  await owner.withClient((remuda) =>
-    mapParallel(unknown, SMALL_REQUESTS, async (id) => {
-      const nonce = await metadataOf(remuda, id);
-      // A named lane carries its nonce as its metadata hash.
-      const lane = nonce && laneId(owner.streamId, nonce) === id ? { nonce } : { id, streamId: owner.streamId };
-      described.set(id, lane);
-      knownLanes.set(id, lane);
-    }),
-  );
-  return described;
-}
-
-async function servesClients(owner: Owner, stream: StreamRecord): Promise<boolean> {
-  if (stream.status !== "active" || findRollback(await owner.state.load(), stream)) return false;
-  return (await readUsage(owner)).status !== "quarantined";
-}
-
-/** The provider lists lanes in the order of their ids. */
-async function metadataOf(remuda: Remuda, id: string): Promise<string | undefined> {
-  const port: Port<"listLanes"> = remuda.port;
-  const before = (BigInt(`0x${id}`) - 1n).toString(16).padStart(id.length, "0");
-  const { lanes } = await port.call("listLanes", [before, 1]);
-  return lanes[0]?.metadataHash;
-}
 
 /** Call it before the stream admits members, and after its deleted lanes were closed. It can be repeated. */
 export async function replaceLostMessages(owner: Owner): Promise<void> {
@@ -132,28 +86,20 @@ async function appendStandIns(
   const existing = new Set([DEFAULT_LANE]);
   for await (const { lane } of remuda.lanes()) existing.add(lane);
   const creations = new Map<string, Promise<unknown>>();
-  const append = async ({ lane: described, messageId, atMs }: ErasedMessage): Promise<ErasedMessage[]> => {
-    const creation = described && creationOf(described, redirection);
-    if (!creation) return [];
-    const lane = creation.laneNonce === DEFAULT_LANE ? DEFAULT_LANE : laneId(streamId, creation.laneNonce);
-    if (!existing.has(lane) && !creations.has(lane))
-      creations.set(lane, remuda.createLane(creation).catch(nullFor("provider/lane-limit-exceeded")));
-    if ((await creations.get(lane)) === null) return [];
+  const append = async ({ lane: described, messageId, atMs, askedBy }: ErasedMessage): Promise<ErasedMessage[]> => {
+    const { id, creation } = (described && findLane(streamId, redirection, described)) ?? {};
+    if (!id) return [];
+    if (!existing.has(id) && !creations.has(id))
+      creations.set(id, remuda.createLane(creation).catch(nullFor("provider/lane-limit-exceeded")));
+    if ((await creations.get(id)) === null) return [];
+    const lane = described?.isCompanion ? companionOf(id) : id;
     const { durable } = await remuda.append({ lane, messageId, payload: new Uint8Array() });
     const record = await durable.catch(nullFor("provider/lane-closed"));
     if (!record) return [];
     const position = ownPosition(streamId, redirection, placeKey(record.brokerEpoch, record.sequence), messageId);
-    return [{ position, messageId, atMs, lane: described }];
+    return [{ position, messageId, atMs, askedBy, lane: described }];
   };
   // An append to a full stream would wait for ever.
   const whenFull = new Progress().watch(remuda);
   return (await Promise.race([whenFull, mapParallel(lost, SMALL_REQUESTS, append)])).flat();
-}
-
-/** Undefined for a lane without a name whose stream is no predecessor. Its sender cannot find its copy either. */
-function creationOf(lane: ErasedLane, { predecessors }: Redirection): (NewLane & { laneNonce: string }) | undefined {
-  if ("nonce" in lane) return { laneNonce: lane.nonce, metadataHash: lane.nonce };
-  const ids = predecessors.map(({ streamId }) => streamId);
-  const index = ids.indexOf(lane.streamId);
-  return index < 0 ? undefined : { laneNonce: copyOf(lane.id, ids.slice(index + 1)) };
 }

@@ -349,7 +349,7 @@ export class Owner {
       generateHolderKey(),
       follower?.memberKey ?? client.generateMemberKey(),
     ]);
-    const request = { holderKey: holder.publicKey, memberKey: member.publicKey, verbs: ALL_VERBS };
+    const request = { holderKey: holder.publicKey, memberKey: member.publicKey, verbs: ALL_VERBS, mayErase: true };
     const kind = isOwner ? "owner" : "server";
     const isApplication = !onlyReads && !isOwner && !follower;
     // A record that the application appends during a copy could miss it.

@@ -4,6 +4,7 @@ import { type Decisions, inSuccessor, RULES, type Settings, storeDecisions } fro
 import { createLanes, documentNonces } from "./deleted-documents.js";
 import { settleErasures } from "./erasures.js";
 import { replaceLostMessages } from "./lost-messages.js";
+import { eraseUnreadChanges } from "./orphans.js";
 import type { Owner } from "./owner.js";
 import { configure, pick } from "./settings.js";
 
@@ -29,6 +30,7 @@ export async function reconcile(target: Owner, decisions: Decisions, lanes: Copi
   await storeDecisions(target.state, inherited);
   await settleErasures(target, await target.state.load());
   await replaceLostMessages(target);
+  await eraseUnreadChanges(target);
 }
 
 /** A browser that still has a deleted document would bring it along, and only a closed lane refuses it. Returns the lanes of the names. */

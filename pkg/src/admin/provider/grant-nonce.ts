@@ -4,7 +4,7 @@
  * | Bytes | Content |
  * |---|---|
  * | 0-6 | "remuda" and the version 1 |
- * | 7 | Flags. Bit 0 forbids closing lanes. Bit 1 marks the owner, who has no member's share and may move groups. Bit 2 marks another client on the owner's server, for which members leave no room. Bit 3 says that readers refuse unsigned records. Bit 4 gives the old edits of documents. |
+ * | 7 | Flags. Bit 0 forbids closing lanes. Bit 1 marks the owner, who has no member's share and may move groups. Bit 2 marks another client on the owner's server, for which members leave no room. Bit 3 says that readers refuse unsigned records. Bit 4 gives the old edits of documents. Bit 5 lets the holder ask the endpoint for erasures. |
  * | 8-19 | The member tag, or zeros for a member who is known by the holder key |
  * | 20-31 | Random |
  */
@@ -18,11 +18,11 @@ const FLAGS = { member: 0, author: 8, owner: 2, server: 4 };
 export type Holder = keyof typeof FLAGS;
 
 export function grantNonce(
-  { closeLanes, readOldEdits }: { closeLanes: boolean; readOldEdits: boolean },
+  { closeLanes, readOldEdits, mayErase }: Record<"closeLanes" | "readOldEdits" | "mayErase", boolean>,
   holder: Holder,
   tag = "00".repeat(TAG_BYTES),
 ): string {
-  const flags = (closeLanes ? 0 : 1) + FLAGS[holder] + (readOldEdits ? 16 : 0);
+  const flags = (closeLanes ? 0 : 1) + FLAGS[holder] + (readOldEdits ? 16 : 0) + (mayErase ? 32 : 0);
   return `${PREFIX}${flags.toString(16).padStart(2, "0")}${tag}${randomHex(12)}`;
 }
 

@@ -30,6 +30,11 @@ export interface Permissions {
    * Defaults to true for the role `admin`, and otherwise to false.
    */
   readOldEdits?: boolean;
+  /**
+   * Whether the access endpoint erases messages for it: the user's own, or any for the role `admin`.
+   * It needs a stream with authors, and the operator token. Defaults to false.
+   */
+  mayErase?: boolean;
   /** A name or id. Defaults to every group. */
   group?: string;
   /** Defaults to one hour. At most one day. */
@@ -74,10 +79,11 @@ export function issueGrant(
 ): Promise<Uint8Array> {
   return use(async (wasm) => {
     const { documents, lanes = documents ? [] : "all", group, memberKey, ttlMs = DEFAULT_TTL_MS } = request;
-    const { closeLanes = true, readOldEdits = false, user } = request;
+    const { closeLanes = true, readOldEdits = false, mayErase = false, user } = request;
     const { streamId, config } = stream;
     if (typeof closeLanes !== "boolean") throw invalid("closeLanes", "true or false", closeLanes);
     if (typeof readOldEdits !== "boolean") throw invalid("readOldEdits", "true or false", readOldEdits);
+    if (typeof mayErase !== "boolean") throw invalid("mayErase", "true or false", mayErase);
     if (user !== undefined && (typeof user !== "string" || !user))
       throw invalid("user", "a string that is not empty", user);
     if (!Number.isInteger(ttlMs) || ttlMs <= 0 || ttlMs > 24 * HOUR_MS)
@@ -97,7 +103,7 @@ export function issueGrant(
       context,
       streamId,
       authorizationGeneration: stream.authorizationGeneration,
-      grantNonce: grantNonce({ closeLanes, readOldEdits }, holder, tag),
+      grantNonce: grantNonce({ closeLanes, readOldEdits, mayErase }, holder, tag),
       holderSigningKey: publicKeyHex(request.holderKey, "holderKey"),
       holderHpkeKey: memberKey ? publicKeyHex(memberKey, "memberKey") : null,
       verbs: request.verbs ?? DEFAULT_VERBS,

@@ -13,20 +13,21 @@ const PAGE_BYTES = 1 << 20;
 const WINDOW_BYTES = 8 << 20;
 /** What an item takes besides its payload. */
 const ITEM_BYTES = 512;
-const EVERYTHING = { lanes: "all", from: "start" } as const;
+
+type Lanes = readonly string[] | "all";
 
 /** Without a signed `end`, it stops at the head that the provider claims. */
-export async function* readToEnd(remuda: Remuda, end: End | null): AsyncGenerator<Item, void> {
+export async function* readToEnd(remuda: Remuda, end: End | null, lanes: Lanes = "all"): AsyncGenerator<Item, void> {
   const isEnd = (item: Item): boolean => end !== null && isPlaced(item) && placeOf(item) >= end.place;
-  const subscription = remuda.subscribe(EVERYTHING);
+  const subscription = remuda.subscribe({ lanes, from: "start" });
   for (let after = 0n, isAtHead = false; ; ) {
     // A subscription downloads only while it is iterated, so a slow consumer reads stored items instead.
     const items = await subscription.read(after, PAGE_BYTES);
     if (items.length === 0 && isAtHead) return;
-    if (items.length === 0) isAtHead = await download(remuda, after, isEnd, end === null);
+    if (items.length === 0) isAtHead = await download(remuda, lanes, after, isEnd, end === null);
     for (const item of items) {
       // After a signed floor, a gap item comes first.
-      if (after === 0n && isPlaced(item) && epochOf(item) === null && item.sequence > 0n)
+      if (lanes === "all" && after === 0n && isPlaced(item) && epochOf(item) === null && item.sequence > 0n)
         throw adminError(
           "admin/copy-incomplete",
           `the stream starts at record ${item.sequence} without a signed floor`,
@@ -51,13 +52,14 @@ async function requireEnd(remuda: Remuda, last: PlacedItem, { place, goal, recei
 /** Stores the next items. Returns whether it has stopped at the claimed head. */
 async function download(
   remuda: Remuda,
+  lanes: Lanes,
   after: bigint,
   isEnd: (item: Item) => boolean,
   stopsAtHead: boolean,
 ): Promise<boolean> {
   const stop = new AbortController();
   const { signal } = stop;
-  const subscription = remuda.subscribe({ ...EVERYTHING, after, onGap: "accept", signal });
+  const subscription = remuda.subscribe({ lanes, from: "start", after, onGap: "accept", signal });
   const fillWindow = async (): Promise<boolean> => {
     let bytes = 0;
     for await (const item of subscription) {
@@ -68,7 +70,7 @@ async function download(
   };
   const reachHead = async (): Promise<boolean> => {
     if (await subscription.caughtUp({ signal })) return true;
-    throw adminError("admin/refused", "A dry run needs the range reads of Remuda's provider.");
+    throw adminError("admin/refused", "This call needs the range reads of Remuda's provider.");
   };
   return Promise.race(stopsAtHead ? [fillWindow(), reachHead()] : [fillWindow()]).finally(() => stop.abort());
 }

@@ -11,17 +11,31 @@ export interface ErasedMessage {
   /** The message is a copy, and the place of its original is no longer known. Earlier streams have only its id. */
   lacksOrigin?: true;
   /** Release 0.8.0 stored none. */
-  lane?: ErasedLane;
+  lane?: ErasedLane | undefined;
+  /** The author that its edits and reactions name. A record that can have none lacks it, as do those of release 0.8.0. */
+  author?: string | null | undefined;
+  /** The user who has asked for the erasure. The owner's own has none. */
+  askedBy?: string | undefined;
+  /** For an edit, a reaction or a repeat: the position of its message. */
+  belongsTo?: string | undefined;
+  /** The files of a later edit go too. */
+  erasesFiles?: true;
+  /** No client could read the stream, so its successor erases the edits and reactions. */
+  isLaneUnread?: true;
 }
 
 /** A message's lane, in a form from which a later stream can create it. */
-export type ErasedLane = { nonce: string } | { id: string; streamId: string };
+export type ErasedLane = ({ nonce: string } | { id: string; streamId: string }) & {
+  /** The record lies in the companion of that lane. */
+  isCompanion?: true;
+};
 
 export interface ErasedFile {
   hash: string;
   /** Its lane in the stream that it was erased from. */
   lane: string;
   atMs: number;
+  askedBy?: string | undefined;
 }
 
 /** Each list only grows, at its end. A stream's state has only the latest entries, and `readErasures` gives all. */

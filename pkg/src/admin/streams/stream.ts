@@ -29,6 +29,10 @@ import {
 } from "../members/revocation.js";
 import { freeShares } from "../members/shares.js";
 import { requireStamps } from "../members/upgrade.js";
+import { rightsOf } from "../../cbqs/access.js";
+import { hexToBytes } from "../../common/hex.js";
+import { checkEraseRequest, EraseRequests } from "../members/erase-requests.js";
+import { type ErasedAuthor, eraseAuthor } from "../owner/erase-author.js";
 import { eraseFile } from "../owner/delete-file.js";
 import type { DeletedDocument, DocumentName } from "../owner/documents.js";
 import { deleteDocument } from "../owner/documents.js";
@@ -73,6 +77,7 @@ export class StreamAdmin {
   /** @internal It was passed to `migrateStream` as `from`, so the application means this stream and not its tenant. */
   isMigrationSource = false;
   readonly #access: Access;
+  readonly #eraseRequests: EraseRequests;
   #successor: StreamAdmin | undefined;
   readonly #successorId = sharedRead(async () => successorOf((await this.state.load()).life));
 
@@ -88,6 +93,7 @@ export class StreamAdmin {
     this.streamId = owner.streamId;
     this.state = owner.state;
     this.#access = new Access(owner, owner.state, isEncrypted);
+    this.#eraseRequests = new EraseRequests(owner);
   }
 
   /** The stream's configuration and status, and its provider. */
@@ -122,11 +128,13 @@ export class StreamAdmin {
   access(request: Admission & GrantRequest & AuthorLookup & Abortable): Promise<AccessAnswer> {
     return abortable(request, async () => {
       await this.owner.opening?.guard?.(checkUser(request.user));
+      const asked = checkEraseRequest(request.erase);
       const latest = await this.latest();
       const answer = await latest.#access.answer(request).catch((thrown: unknown) => latest.#explain(thrown));
       // The answer has stored the member, so a later removal finds them.
       await this.owner.opening?.guard?.(request.user);
-      return answer;
+      const erasure = asked && (await latest.#eraseRequests.answer(asked, rightsOf(request.user, hexToBytes(answer.grant))));
+      return erasure ? { ...answer, erasure } : answer;
     });
   }
 
@@ -347,12 +355,25 @@ export class StreamAdmin {
   }
 
   /**
-   * Erases messages and other records for good, by their `position`. Every proof stays valid, and an audit reports the erasure.
+   * Erases messages and other records for good, by their `position`, with their edits, reactions and repeats. It reads their lanes.
+   * Every proof stays valid, and an audit reports the erasure.
    * With `files`, the files that they name go too, unless another member has uploaded them. It needs the operator token.
    * It resolves once no read gives them. Throws `admin/no-message`, and then erases nothing. After another error, call it again.
    */
   erase(positions: string | readonly string[], options: { files?: boolean } & Abortable = {}): Promise<Erased> {
     return this.#changeStream(options, async (owner) => erase(await owner.withAnyState(), positions, options));
+  }
+
+  /**
+   * Erases every record and file of a user, and the others' reactions to those messages. It reads the whole stream.
+   * The user stays a member, so call `removeMember` first. The result names what stays. It needs authors and the operator token.
+   * Throws `client/invalid-argument` for a user who has never been admitted. After another error, call it again.
+   */
+  eraseAuthor(user: string, options: Abortable = {}): Promise<ErasedAuthor> {
+    return this.#changeStream(options, async (owner) => {
+      await owner.requireKnown();
+      return eraseAuthor(owner, user);
+    });
   }
 
   /** The public key that signs the stream's certificates and erasure orders. A client without an access endpoint needs it as `authority`. */
@@ -384,12 +405,14 @@ export class StreamAdmin {
    */
   connect(options: Abortable = {}): Promise<Remuda> {
     return abortable(options, async () => {
-      const { owner } = await this.selected();
+      const selected = await this.selected();
+      const [{ owner }, requests] = [selected, selected.#eraseRequests];
       requireArrived(await owner.state.load());
       const client = inheritLanes(await owner.connect(), await owner.predecessors());
       const { redirection } = await owner.state.load();
       client.session.extend({ redirection, ...lineageOf(owner.streamId, redirection) });
       client.session.extend({ eraseFile: (hash) => eraseFile(owner, hash, client.session.grant) });
+      client.session.extend({ askOwner: async ({ erase }) => ({ erasure: erase && (await requests.answer(erase)) }) });
       if (options.signal?.aborted) await client.close();
       return client;
     });

@@ -10,6 +10,7 @@ import { type UnreadHandlerOptions, unreadHandler } from "../endpoint/unread.js"
 import { isAuthentic, type RenewalToken } from "../members/renewal-token.js";
 import type { RemovalOptions } from "../members/revocation.js";
 import { BackgroundTask } from "../owner/background-task.js";
+import { type ErasedAuthor, neverAuthor } from "../owner/erase-author.js";
 import { Owner } from "../owner/owner.js";
 import { settingsOf } from "../owner/settings.js";
 import { Chain } from "../provider/chain.js";
@@ -54,6 +55,12 @@ export interface StreamSet {
   removeMember(user: string, options?: RemovalOptions): Promise<string[]>;
   /** Undoes the set's `removeMember`. A removal from a single stream stays. If this throws, call it again. */
   addMember(member: { user: string } & Abortable): Promise<void>;
+  /**
+   * Calls `eraseAuthor` for every stream that has had the user. `tenants` has each result by name.
+   * `keptTenants` are closed or have no authors, so nothing was erased there. Call `removeMember` first.
+   * Throws `client/invalid-argument` for a user whom no stream has ever admitted. After another error, call it again.
+   */
+  eraseAuthor(user: string, options?: Abortable): Promise<{ tenants: Record<string, ErasedAuthor>; keptTenants: string[] }>;
   /**
    * The changes of every named stream of these keys and this state since a cursor, in pages. Store each page's `cursor`
    * after handling it. A lane that has changed many times appears once, and an idle tenant costs nothing.
@@ -152,7 +159,11 @@ export function streamSet(platform: Platform, given: StreamSetOptions): StreamSe
   }
 
   /** A closed or deleted stream takes no change. Its state has the removal, in case the provider's word is false. */
-  async function ifOpen(name: string, change: (stream: StreamAdmin) => Promise<void>): Promise<void> {
+  async function ifOpen(
+    name: string,
+    change: (stream: StreamAdmin) => Promise<void>,
+    onClosed?: () => void,
+  ): Promise<void> {
     // The stream may belong to a set with other options.
     const named = { ...options, name: await (await state.directory.record(name)).spelling(), authors: false };
     const owner = await findOwner(platform, named);
@@ -162,6 +173,7 @@ export function streamSet(platform: Platform, given: StreamSetOptions): StreamSe
     const stream = await openStream(platform, named).catch(nullFor("admin/no-stream"));
     if (!stream && !(await isDeletedAtProvider(owner))) throw adminError("admin/no-stream", owner.streamId);
     if (stream && !isClosed((await stream.read()).stream)) await change(stream);
+    else if (stream) onClosed?.();
   }
 
   /** A removal in a state without tenants would reach nobody. That is a mistake if the provider has streams of these keys. */
@@ -205,6 +217,24 @@ export function streamSet(platform: Platform, given: StreamSetOptions): StreamSe
     });
   }
 
+  async function eraseAuthor(user: string): ReturnType<StreamSet["eraseAuthor"]> {
+    await migrate();
+    await requireOwnState();
+    if (!(await state.knows(user))) throw neverAuthor(user);
+    const erased = new Map<string, ErasedAuthor>();
+    const keptTenants: string[] = [];
+    const names = new Set(await state.directory.namesOf(user).all());
+    await each([...names], PARALLEL_CHANGES, (name) => {
+      const keep = (): void => void keptTenants.push(name);
+      const erase = async (stream: StreamAdmin): Promise<void> => {
+        if ((await stream.state.load()).authors) erased.set(name, await stream.eraseAuthor(user));
+        else keep();
+      };
+      return ifOpen(name, erase, keep);
+    });
+    return { tenants: Object.fromEntries(erased), keptTenants: keptTenants.sort() };
+  }
+
   async function findIssuer(token: RenewalToken): Promise<Owner | undefined> {
     const owner = ownerOf(token.streamId);
     if (!(await isAuthentic(owner, token))) return undefined;
@@ -220,6 +250,7 @@ export function streamSet(platform: Platform, given: StreamSetOptions): StreamSe
       abortable(options, () => state.exclusive(checkUser(user), () => removeMember(user, options))),
     addMember: (member) =>
       abortable({ ...member }, () => state.exclusive(checkUser(member?.user), () => addMember(member.user))),
+    eraseAuthor: (user, options = {}) => abortable(options, () => eraseAuthor(checkUser(user))),
     changes: (given) => followChanges(new Chain(platform, options), state.directory, migrate, given),
     messages: (given) => followMessages({ ...set, directory: state.directory, ownerOf }, given),
     unreadHandler: (given) => unreadHandler(new Chain(platform, options), state, given),

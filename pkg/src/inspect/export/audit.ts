@@ -217,6 +217,7 @@ export class ExportAudit {
       signedAt: event.signedAtMs === null ? null : isoDate(event.signedAtMs),
       committedAt: isoDate(event.committedAtMs),
       ...(event.erasedAtMs !== undefined && { erasedAt: isoDate(event.erasedAtMs) }),
+      ...(event.askedBy !== undefined && { erasedFor: event.askedBy }),
     };
     for (const { kind, text, json } of contents) {
       tally.entries += 1;

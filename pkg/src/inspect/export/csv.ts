@@ -45,7 +45,7 @@ function cellsOf(entry: ExportEntry, result: Outcome["result"]): Cells {
     lane: visible(lane),
     author: author && visible(author),
     authorship: authorshipOf(entry, result),
-    text: kind === "erased" ? erasedText(Date.parse(erasedAt)) : text,
+    text: kind === "erased" ? erasedText(Date.parse(erasedAt), entry.erasedFor) : text,
   };
 }
 

@@ -5,7 +5,14 @@ import { quoted, quotedName } from "./names.js";
 import type { ExportEntry } from "./types.js";
 import { count, present, type Sentence, time } from "./words.js";
 
-export const erasedText = (atMs: number): string => `Erased by the owner at ${time(atMs)}`;
+export function erasedText(atMs: number, askedBy: Erasure["askedBy"]): string {
+  return `Erased by the owner at ${time(atMs)}${askerText(askedBy)}`;
+}
+
+function askerText(askedBy: Erasure["askedBy"]): string {
+  if (askedBy === undefined) return "";
+  return `, at the request of ${askedBy === null ? "a user whom the file does not name" : quotedName(askedBy)}`;
+}
 
 export function total({ erasures }: Pick<Findings, "erasures">, name: "entries" | "earlier" | "files"): number {
   return erasures.reduce((sum, erasure) => sum + erasure[name], 0);
@@ -24,14 +31,15 @@ export function erasureCounts(findings: Findings): Sentence[] {
 }
 
 /** `lane` is the lane as the report shows it. */
-export function erasureSentence({ atMs, entries, earlier, files, isWholeLane }: Erasure, lane: string): Sentence {
+export function erasureSentence(erasure: Erasure, lane: string): Sentence {
+  const { atMs, entries, earlier, files, isWholeLane, askedBy } = erasure;
   const parts = present(
     entries > 0 && count(entries),
     earlier > 0 && `${count(earlier)} from before this export`,
     files > 0 && count(files, "file", "files"),
   ).join(" and ");
   if (isWholeLane) return `The owner erased all of ${lane} at ${time(atMs)}${parts && `, with ${parts}`}.`;
-  return parts && `The owner erased ${parts} in ${lane} at ${time(atMs)}.`;
+  return parts && `The owner erased ${parts} in ${lane} at ${time(atMs)}${askerText(askedBy)}.`;
 }
 
 /** `file` names the earlier file that has the entry. */

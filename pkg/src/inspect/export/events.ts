@@ -23,6 +23,8 @@ export interface RecordEvent extends Placed {
   isReadable: boolean;
   /** Present if the record is erased. */
   erasedAtMs?: number;
+  /** As that of an {@link Erasure}. */
+  askedBy?: string | null;
   signedAtMs: number | null;
   signer: Signer;
   /** The verdict by the rules of documents. */
@@ -78,7 +80,7 @@ export interface Origin {
   retained: Retained | null;
 }
 
-/** The erasures of one lane under one date. */
+/** The erasures of one lane under one date, for one asker. */
 export interface Erasure {
   atMs: number;
   lane: string;
@@ -87,6 +89,8 @@ export interface Erasure {
   earlier: number;
   files: number;
   isWholeLane: boolean;
+  /** Present if a user has asked for it. Null if the file lacks that certificate. */
+  askedBy?: string | null;
 }
 
 export interface Verdict {

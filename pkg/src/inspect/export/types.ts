@@ -94,6 +94,8 @@ export interface ExportEntry {
   text: string;
   /** The date of the owner's order to erase it, in ISO 8601. */
   erasedAt?: string;
+  /** Present if a user has asked for that order. Null if the file lacks the certificate with the name. */
+  erasedFor?: string | null;
 }
 
 /** A file that an entry refers to. */
