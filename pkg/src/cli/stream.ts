@@ -315,6 +315,7 @@ const ACTIONS: Record<string, Action> = {
       if (positions.length === 0) throw new Error("Name the position of at least one message.");
       const erased = await (await open(values, name)).erase(positions, { files: values.files ?? false });
       const counts = `Messages erased: ${erased.messages}.${values.files ? ` Files erased: ${erased.files.length}.` : ""}`;
+      if (erased.related === null) console.error("Their edits and reactions stay until the stream is recovered.");
       const cause = values.files ? "because other members have uploaded them" : "unless you repeat this with --files";
       if (erased.keptFiles.length > 0) console.error(`These files stay, ${cause}: ${erased.keptFiles.join(", ")}`);
       return report(values, erased, `${counts} ${describeRemains(erased)}`);

@@ -2,13 +2,14 @@
  * Asks the access endpoint to erase (`spec/ERASURE.md`).
  * A request for a message is stored first. It is deleted once this device has applied the erasure, or the endpoint has refused it.
  */
+import { disputedError } from "../access/disputes.js";
 import { appendedLanes, successorLane } from "../access/former-stream.js";
 import { heldEntries } from "../access/held-appends.js";
 import type { AccessAnswer } from "../access/types.js";
 import { rightsOf } from "../cbqs/access.js";
 import { parseChange } from "../cbqs/change.js";
 import type { EraseAnswer, EraseRequest, Erasure } from "../cbqs/erasure-types.js";
-import { parseData } from "../cbqs/message.js";
+import { type Parse, parseData } from "../cbqs/message.js";
 import { POSITION } from "../cbqs/position.js";
 import type { Remuda } from "../cbqs/remuda.js";
 import type { OutboxEntry } from "../cbqs/types.js";
@@ -29,7 +30,8 @@ const RETRIES = { firstMs: 250, longestMs: 30_000 };
 const MEANINGS = {
   "client/erase-denied":
     "Nothing was erased. A user needs `mayErase` from `authorize`, on a stream with authors. Only an admin erases another's message.",
-  "client/erase-unserved": "The access endpoint has ignored an erasure. Pass the request's `erase` to `stream.access()`.",
+  "client/erase-unserved":
+    "The access endpoint has ignored an erasure. Pass the request's `erase` to `stream.access()`.",
   "client/no-message":
     "The lane has no such message, so nothing was erased. It may have expired. If a restore has lost it, ask the owner to erase its position.",
 };
@@ -91,7 +93,7 @@ export async function resumeErasures(remuda: Remuda): Promise<void> {
 /** By client and lane: the request that is on its way, and the one that later callers share. */
 const sweeps = new WeakMap<Remuda, Map<string, { running: Promise<unknown>; next?: Promise<void> }>>();
 
-/** Has the endpoint erase the lane's edits and reactions whose message is erased. It needs no right, and waits while offline. */
+/** Has the endpoint erase the lane's edits and reactions whose message is erased. It needs no right, and waits while offline. A client without an endpoint does nothing. */
 export function eraseOrphans(remuda: Remuda, lane: string): Promise<void> {
   const lanes = sweeps.get(remuda) ?? new Map();
   sweeps.set(remuda, lanes);
@@ -103,7 +105,10 @@ export function eraseOrphans(remuda: Remuda, lane: string): Promise<void> {
     if (remuda.session.askOwner) await send(remuda, { lane: await remuda.lane(lane) });
   };
   const result = sweep();
-  const turn: { running: Promise<unknown>; next?: Promise<void> } = { running: Promise.allSettled([result]), next: result };
+  const turn: { running: Promise<unknown>; next?: Promise<void> } = {
+    running: Promise.allSettled([result]),
+    next: result,
+  };
   lanes.set(lane, turn);
   return result;
 }
@@ -144,10 +149,7 @@ async function laneOf(remuda: Remuda, row: Row): Promise<string> {
 /** Takes the message and its changes out of the outbox, or waits for their outcome. Returns whether the provider may have any. */
 async function withdraw(remuda: Remuda, lane: string, row: Row, store: () => Promise<void>): Promise<boolean> {
   const { id, position } = row.message;
-  const valueOf = ({ payload }: OutboxEntry, parse?: typeof parseChange): unknown =>
-    (payload && (parseData(payload, parse) as { data?: unknown }).data) ?? undefined;
-  const isChange = (entry: OutboxEntry): boolean =>
-    (valueOf(entry, parseChange) as ReturnType<typeof parseChange> | undefined)?.message.id === id;
+  const isChange = (entry: OutboxEntry): boolean => dataOf(entry, parseChange)?.message.id === id;
   let mayBeStored: boolean | undefined;
   for (const backoff = new Backoff({}, remuda); ; await backoff.wait()) {
     const entries = await entriesIn(remuda, lane);
@@ -157,7 +159,7 @@ async function withdraw(remuda: Remuda, lane: string, row: Row, store: () => Pro
     mayBeStored ??= position !== null || !message || entries.some(hasLeft);
     const own = entries.filter((it) => it.state !== "durable" && (it.messageId === id || isChange(it)));
     if (own.length === 0) return mayBeStored;
-    const hashes = findReferences(own.map((entry) => valueOf(entry))).map(({ hash }) => hash);
+    const hashes = findReferences(own.map((entry) => dataOf(entry))).map(({ hash }) => hash);
     if (hashes.some((hash) => !row.attached.includes(hash))) {
       row.attached = [...new Set([...row.attached, ...hashes])];
       await store();
@@ -173,6 +175,11 @@ async function withdraw(remuda: Remuda, lane: string, row: Row, store: () => Pro
   }
 }
 
+function dataOf<T>({ payload }: OutboxEntry, parse?: Parse<T>): T | undefined {
+  const parsed = payload && parseData(payload, parse);
+  return parsed && "data" in parsed ? parsed.data : undefined;
+}
+
 /** The entries of a lane and its companion, and those that are still sealed for an earlier stream. */
 async function entriesIn(remuda: Remuda, lane: string): Promise<OutboxEntry[]> {
   const held = await heldEntries(remuda);
@@ -186,7 +193,7 @@ async function requireOwn(remuda: Remuda, heldAtMs: number): Promise<void> {
   const { askUser, askOwner } = remuda.session;
   const { signedInAtMs = 0 } = await untilAnswered(remuda, async () => askOwner?.({}));
   const isOwn = signedInAtMs < heldAtMs || !askUser || (await askUser({ sinceMs: heldAtMs, appends: 1, documents: 0 }));
-  if (isOwn !== true) throw isOwn === false ? refusal("client/erase-denied") : RemudaError.client("client/changes-disputed");
+  if (isOwn !== true) throw isOwn === false ? refusal("client/erase-denied") : disputedError();
 }
 
 /** The endpoint does not know the files of withdrawn appends. Adds them to `erasure`. */
@@ -224,7 +231,8 @@ async function untilAnswered<T>(remuda: Remuda, ask: () => Promise<T | undefined
   let failures = 0;
   for (const backoff = new Backoff(RETRIES, remuda); ; await backoff.wait()) {
     const answer = await ask().catch((thrown: unknown) => {
-      if (!remuda.ended && remuda.status.connection === "open" && ++failures === REPORTED_ATTEMPT) remuda.report(thrown);
+      if (!remuda.ended && remuda.status.connection === "open" && ++failures === REPORTED_ATTEMPT)
+        remuda.report(thrown);
     });
     if (remuda.ended) throw remuda.ended;
     if (answer !== undefined) return answer;

@@ -103,8 +103,11 @@ export class EraseRequests {
 /** Null if the stream has no such message, although devices may have it. */
 async function eraseMessage(owner: Owner, message: MessageRequest, asker: Asker): Promise<Erasure | null> {
   const { id, position, files } = message;
-  const named = position && (await erase(owner, position, { files }, asker).catch(nullFor("admin/no-message")));
-  if (named) return named;
+  const eraseNamed = async (mayEraseLost: boolean): Promise<Erasure | null> =>
+    position ? erase(owner, position, { files }, { ...asker, mayEraseLost }).catch(nullFor("admin/no-message")) : null;
+  const stored = await eraseNamed(false);
+  if (stored) return stored;
+  const lost = asker.mayEraseLost && (await eraseNamed(true));
   // The user's own message may have no position yet, or another one since a restore.
   const { stream, state } = await beginErasure(owner);
   const { user: askedBy, lane } = asker;
@@ -115,7 +118,7 @@ async function eraseMessage(owner: Owner, message: MessageRequest, asker: Asker)
   if (own.length > 0) return erase(owner, own, { files }, asker);
 
   const earlier = (await findErasedIn(owner, state, lane)).find((it) => it.messageId === id && it.author === user);
-  if (position && !earlier) return null;
+  if (position && !earlier && !lost) return null;
   // An edit can overtake a message that is then withdrawn.
   const draft = new ErasureDraft(owner, state);
   const parent = { messageId: id, author: user, askedBy, ...(files && { erasesFiles: true as const }) };

@@ -40,8 +40,11 @@ export interface Erased {
   messages: number;
   /** How many payloads of those records this call has erased. All payloads of a packed record go together. */
   payloads: number;
-  /** How many edits, reactions and repeats this call has erased with them. */
-  related: number;
+  /**
+   * How many edits, reactions and repeats this call has erased with them. Null if no client can read the stream, because it is
+   * closed or needs a recovery. They then stay, until that recovery erases the edits and reactions.
+   */
+  related: number | null;
   /** The hashes of the files that this call has erased. */
   files: string[];
   /** The hashes of the files that the messages or their edits name but that stay. With `files: true`, another member has uploaded those. */
@@ -119,7 +122,8 @@ export async function erase(
   for (const position of lost)
     erasures.erasedMessages.push({ position, messageId: position.slice(-ID_DIGITS), atMs: draft.atMs, ...terms });
   const goneAtMs = await decide(owner, erasures);
-  const counts = { messages: asked.length, payloads: countPayloads(records), related: draft.count - namedCount };
+  const related = records.length > 0 && !threads ? null : draft.count - namedCount;
+  const counts = { messages: asked.length, payloads: countPayloads(records), related };
   return { ...counts, ...(await filesOf(owner, state, draft)), goneAtMs };
 }
 

@@ -59,7 +59,7 @@ async function findListed(remuda: Remuda, id: string): Promise<Lane | undefined>
   const port: Port<"listLanes"> = remuda.port;
   const first = isCompanion(id) ? id.slice(0, SHARED_DIGITS).padEnd(id.length, "0") : id;
   const before = (BigInt(`0x${first}`) - 1n).toString(16).padStart(id.length, "0");
-  const { lanes } = await port.call("listLanes", [before, 1]);
+  const { lanes }: { lanes: Lane[] } = await port.call("listLanes", [before, 1]);
   return lanes.find(({ lane }) => lane === id || companionOf(lane) === id);
 }
 

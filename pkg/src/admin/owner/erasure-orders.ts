@@ -20,11 +20,7 @@ interface Terms {
   askedBy?: string | undefined;
 }
 
-export type Order = Terms & (
-  | { records: NamedRecord[] }
-  | { through: PlaceKey }
-  | { files: string[] }
-);
+export type Order = Terms & ({ records: NamedRecord[] } | { through: PlaceKey } | { files: string[] });
 
 interface NamedRecord {
   place: PlaceKey;

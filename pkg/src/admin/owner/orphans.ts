@@ -13,6 +13,7 @@ import { findLane } from "./erased-lanes.js";
 import { type Details, ErasureDraft } from "./erasure-draft.js";
 import { findRecords } from "./erasure-orders.js";
 import { settleErasures } from "./erasures.js";
+import { eraseInPredecessors } from "./inherited-erasures.js";
 import type { Owner } from "./owner.js";
 
 /** A message that changes can name. */
@@ -40,7 +41,7 @@ export async function lastChangePlace(remuda: Remuda, lane: string): Promise<str
   const subscription = remuda.subscribe({ lanes: [companionOf(lane)], from: { last: 1 }, onGap: "accept" });
   await subscription.caughtUp();
   const end = ((await subscription.boundary())?.lastItem ?? 0n) + 1n;
-  const last = (await subscription.loadEarlier(1, { before: end })).findLast(isPlaced);
+  const last = (await subscription.loadEarlier(1, { before: end })).filter(isPlaced).at(-1);
   return last ? placeOf(last) : "";
 }
 
@@ -58,6 +59,7 @@ export async function eraseUnreadChanges(owner: Owner): Promise<void> {
   for (const [lane, parents] of groupBy(unread, ({ place }) => lanes.get(place)))
     if (lane && !isCompanion(lane)) await owner.withClient((remuda) => addOrphans(draft, remuda, lane, parents));
   if (draft.count === 0) return;
-  const { stream } = await owner.read();
-  await settleErasures(owner, await storeErasures(owner.state, await draft.finish(stream)));
+  const erasures = await draft.finish((await owner.read()).stream);
+  await settleErasures(owner, await storeErasures(owner.state, erasures));
+  await eraseInPredecessors(owner, erasures);
 }

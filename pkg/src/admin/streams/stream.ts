@@ -2,11 +2,13 @@
 import { inheritLanes } from "../../access/lineage.js";
 import { lineageOf } from "../../access/origin.js";
 import type { AccessAnswer } from "../../access/types.js";
+import { rightsOf } from "../../cbqs/access.js";
 import type { Remuda } from "../../cbqs/remuda.js";
 import type { Abortable } from "../../common/abort.js";
 import { abortable } from "../../common/abort.js";
 import { invalid } from "../../common/arguments.js";
 import { RemudaError } from "../../common/error.js";
+import { hexToBytes } from "../../common/hex.js";
 import { allowProxy } from "../../common/proxy.js";
 import type { ConfigChanges } from "../base/config.js";
 import { toNumbers } from "../base/config.js";
@@ -19,6 +21,7 @@ import { Access } from "../members/access.js";
 import type { AdminKeyRotation } from "../members/admin-key.js";
 import { rotateAdminKey } from "../members/admin-key.js";
 import { enrolDevice } from "../members/devices.js";
+import { checkEraseRequest, EraseRequests } from "../members/erase-requests.js";
 import {
   effectsOf,
   type RemovalOptions,
@@ -29,14 +32,11 @@ import {
 } from "../members/revocation.js";
 import { freeShares } from "../members/shares.js";
 import { requireStamps } from "../members/upgrade.js";
-import { rightsOf } from "../../cbqs/access.js";
-import { hexToBytes } from "../../common/hex.js";
-import { checkEraseRequest, EraseRequests } from "../members/erase-requests.js";
-import { type ErasedAuthor, eraseAuthor } from "../owner/erase-author.js";
 import { eraseFile } from "../owner/delete-file.js";
 import type { DeletedDocument, DocumentName } from "../owner/documents.js";
 import { deleteDocument } from "../owner/documents.js";
 import { type Erased, erase } from "../owner/erase.js";
+import { type ErasedAuthor, eraseAuthor } from "../owner/erase-author.js";
 import { eraseMoved, type MovedOriginals } from "../owner/erase-moved.js";
 import { acceptGap } from "../owner/expiry.js";
 import { publishKeys } from "../owner/key-batches.js";
@@ -133,7 +133,8 @@ export class StreamAdmin {
       const answer = await latest.#access.answer(request).catch((thrown: unknown) => latest.#explain(thrown));
       // The answer has stored the member, so a later removal finds them.
       await this.owner.opening?.guard?.(request.user);
-      const erasure = asked && (await latest.#eraseRequests.answer(asked, rightsOf(request.user, hexToBytes(answer.grant))));
+      const erasure =
+        asked && (await latest.#eraseRequests.answer(asked, rightsOf(request.user, hexToBytes(answer.grant))));
       return erasure ? { ...answer, erasure } : answer;
     });
   }

@@ -60,7 +60,10 @@ export interface StreamSet {
    * `keptTenants` are closed or have no authors, so nothing was erased there. Call `removeMember` first.
    * Throws `client/invalid-argument` for a user whom no stream has ever admitted. After another error, call it again.
    */
-  eraseAuthor(user: string, options?: Abortable): Promise<{ tenants: Record<string, ErasedAuthor>; keptTenants: string[] }>;
+  eraseAuthor(
+    user: string,
+    options?: Abortable,
+  ): Promise<{ tenants: Record<string, ErasedAuthor>; keptTenants: string[] }>;
   /**
    * The changes of every named stream of these keys and this state since a cursor, in pages. Store each page's `cursor`
    * after handling it. A lane that has changed many times appears once, and an idle tenant costs nothing.
