@@ -2,7 +2,7 @@
  * Asks the access endpoint to erase (`spec/ERASURE.md`).
  * A request for a message is stored first. It is deleted once this device has applied the erasure, or the endpoint has refused it.
  */
-import { disputedError } from "../access/disputes.js";
+
 import { appendedLanes, successorLane } from "../access/former-stream.js";
 import { heldEntries } from "../access/held-appends.js";
 import type { AccessAnswer } from "../access/types.js";
@@ -20,6 +20,7 @@ import { companionOf } from "../common/companion.js";
 import { RemudaError } from "../common/error.js";
 import { hasCode } from "../common/failure.js";
 import { REPORTED_ATTEMPT } from "../common/scheduling.js";
+import { disputedError } from "../documents/error.js";
 import { deleteFile } from "../files/manage.js";
 import { findReferences } from "../files/references.js";
 import { erasureRequestsOf } from "../keys/user-store.js";

@@ -397,8 +397,9 @@ test("the owner erases every record and file of a user, and names what stays", a
   const { json } = await team.run("stream erase-author team ada --yes");
   expect(json).toMatchObject({ related: 1, files: [own.hash], keptFiles: [foreign.hash], unattributed: 0 });
   expect(json.keptDocuments).toHaveLength(1);
-  await world.sleep(90_000);
   expect([await served(team), await team.newcomerText()]).toEqual([["kept", "👍"], "words"]);
+  // The server has now read the command's change of the state, so its next check announces the orders.
+  await world.sleep(90_000);
   await expectNowhere(team, reader.tab);
   expect(await team.admin.eraseAuthor("ada")).toMatchObject({ records: 0, related: 0, files: [] });
 });
