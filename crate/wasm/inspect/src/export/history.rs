@@ -12,12 +12,14 @@ use remuda_wire::audit::HeldObject;
 use remuda_wire::chain::Purpose;
 use remuda_wire::checkpoint::CheckpointFrame;
 use remuda_wire::claim::HeadClaim;
+use remuda_wire::companion::{companion_of, is_companion, lane_bounds};
 use remuda_wire::range::StreamPoint;
 use remuda_wire::scope::LaneScope;
 use remuda_wire::transition::BrokerEpochTransition;
 use remuda_wire::verdict::ProtocolViolation;
 use remuda_wire::{Bytes32, Signed};
 
+use super::companions::{Changes, Companions};
 use super::coverage::{Coverage, Span};
 use super::format::{Boundary, Disclosed, Fault, Header};
 use super::ledger::Receipt;
@@ -43,6 +45,7 @@ pub struct History {
     pub checkpoints: BTreeSet<Bytes32>,
     /// The date of the last receipt or checkpoint.
     pub last_ms: u64,
+    companions: Companions,
     /// Made after the last start.
     verifier: Option<Verifier>,
     starts: Vec<HeldObject>,
@@ -59,6 +62,7 @@ impl History {
             signed: Vec::new(),
             checkpoints: BTreeSet::new(),
             last_ms: 0,
+            companions: Companions::default(),
             verifier: None,
             starts: Vec::new(),
         }
@@ -68,6 +72,7 @@ impl History {
         let claim = self.authority().authenticate(claim)?;
         // The head of a skip is not the end of the stream.
         Fault::MALFORMED.unless(!claim.request.is_zero())?;
+        self.companions.claim(&claim);
         self.coverage.claim(&self.header, &claim)
     }
 
@@ -96,12 +101,14 @@ impl History {
                 let receipt = replay.handle_delivery(&disclosed.record, key)?.held();
                 let Boundary { chain, after, .. } = self.header.boundary(&receipt).ok_or(Fault::UNLINKED)?;
                 Fault::from(ProtocolViolation::RecordOrder).unless(after > self.coverage.span(chain).reached)?;
+                self.companions.record(after);
                 Ok(Some((vec![disclosed], self.pass(receipt)?)))
             }
         }
     }
 
     pub fn checkpoint(&mut self, frame: CheckpointFrame) -> Result<Proven, Fault> {
+        self.companions.checkpoint(&frame);
         let (Verifier::Fast(fast), key) = self.verifier() else { return Err(Fault::MALFORMED) };
         // A verifier without a state would accept any checkpoint as its first.
         Fault::UNLINKED.unless(fast.state().tail.is_some())?;
@@ -172,6 +179,29 @@ impl History {
             });
             self.coverage.is_from_genesis() && self.header.to_ms >= copy.at_ms && ends_later
         })
+    }
+
+    /// How many of the edits and reactions of a selected lane the file has.
+    pub fn changes_of(&self, lane_id: &Bytes32) -> Changes {
+        if self.header.scope.contains(&companion_of(lane_id)) {
+            return Changes::All;
+        }
+        match self.span_of(Some(*lane_id)).filter(|_| !self.header.is_fast) {
+            Some(span) => self.companions.of_standard_lane(lane_id, span),
+            None => self.companions.of_fast_lane(lane_id),
+        }
+    }
+
+    /// Whether the file selects a lane, or shows that this companion of a selected lane has no record.
+    pub fn has_lane(&self, lane_id: &Bytes32) -> bool {
+        if self.header.scope.contains(lane_id) {
+            return true;
+        }
+        let listed = self.header.scope.lanes().unwrap_or_default();
+        let (lowest, _) = lane_bounds(lane_id);
+        let nearest = listed.get(listed.partition_point(|it| *it < lowest));
+        is_companion(lane_id)
+            && nearest.is_some_and(|it| companion_of(it) == *lane_id && self.changes_of(it) == Changes::All)
     }
 
     /// The span that has a lane's receipts, or the checkpoints.

@@ -9,6 +9,7 @@
 
 mod archive;
 mod audit;
+mod companions;
 mod comparison;
 mod coverage;
 mod damage;

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use remuda_verify::authors::Authorship;
+use remuda_wire::companion::{companion_of, is_companion};
 use remuda_wire::preimage::keccak256;
 use remuda_wire::scope::LaneScope;
 use remuda_wire::Bytes32;
@@ -52,7 +53,7 @@ pub(super) fn compare(
     let mut copies = copied_entries(later.ledger);
     for (lane_id, originals) in copied_entries(earlier.ledger) {
         let target = match known.get(&lane_id) {
-            Some(target) if new_scope.contains(target) => Some(*target),
+            Some(target) if later.history.has_lane(target) => Some(*target),
             None if *new_scope == LaneScope::Any => lane_with(&copies, &originals),
             _ => continue,
         };
@@ -70,11 +71,18 @@ pub(super) fn compare(
     if let Some(obstacle) = pairing.obstacle.or(shares_nothing.then_some(Obstacle::NothingShared)) {
         return Outcome::Incomparable(obstacle);
     }
-    let copied_scope = old_scope.lanes().map(|lanes| lanes.iter().map(|it| known.get(it)).collect::<BTreeSet<_>>());
-    let has_same_lanes = copied_scope == new_scope.lanes().map(|lanes| lanes.iter().map(Some).collect());
+    // A file lists a companion only if it has a record, so only the other lanes must be the same.
+    let copied_scope: Option<BTreeSet<_>> =
+        old_scope.lanes().map(|lanes| lanes.iter().filter(|it| !is_companion(it)).map(|it| known.get(it)).collect());
+    let has_same_lanes =
+        copied_scope == new_scope.lanes().map(|lanes| lanes.iter().filter(|it| !is_companion(it)).map(Some).collect());
+    let has_changes = |(old, new): (&Bytes32, &Bytes32)| !old_scope.contains(old) || later.history.has_lane(new);
+    let has_all_changes = known.iter().filter(|(old, _)| is_companion(old)).all(has_changes);
+    let copied_companions: BTreeSet<_> = copied_scope.iter().flatten().flatten().map(|it| companion_of(it)).collect();
     let paired: BTreeSet<_> = pairing.pairs.values().collect();
     let is_late = |(index, entry): &Indexed<'_>| {
-        let is_in_scope = copied_scope.as_ref().is_none_or(|lanes| lanes.contains(&Some(&entry.lane_id)));
+        let is_in_scope = copied_scope.as_ref().is_none_or(|lanes| lanes.contains(&Some(&entry.lane_id)))
+            || copied_companions.contains(&entry.lane_id);
         let is_in_period =
             entry.signed_at_ms.is_some_and(|it| (earlier.history.header.from_ms..since_ms).contains(&it));
         is_in_scope && is_in_period && !paired.contains(index)
@@ -84,7 +92,7 @@ pub(super) fn compare(
     Outcome::Continues {
         since_ms,
         made_ms: earlier.made_after_period_ms(),
-        is_partial: !has_same_lanes || !earlier.history.coverage.is_from_genesis(),
+        is_partial: !has_same_lanes || !has_all_changes || !earlier.history.coverage.is_from_genesis(),
         late,
     }
 }

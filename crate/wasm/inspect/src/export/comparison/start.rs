@@ -44,8 +44,7 @@ impl LateStart {
 
 /// `None` stands for all lanes.
 fn has_lane(history: &History, lane_id: Option<Bytes32>) -> bool {
-    let scope = &history.header.scope;
-    lane_id.map_or_else(|| scope.lanes().is_none(), |lane_id| scope.contains(&lane_id))
+    lane_id.map_or_else(|| history.header.scope.lanes().is_none(), |lane_id| history.has_lane(&lane_id))
 }
 
 /// The start of a file's reported period. `None`, which is the earliest, if the file has the lane from its genesis.
