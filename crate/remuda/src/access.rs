@@ -14,6 +14,7 @@ mod forget;
 mod held;
 mod member;
 mod orders;
+mod packed_places;
 mod page;
 mod refused;
 mod renewal;

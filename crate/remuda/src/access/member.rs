@@ -11,6 +11,7 @@ use remuda_position::outbox::AppendOrder;
 use super::stored::DEFAULT_USER;
 use super::Source;
 use crate::authors::Authors;
+use crate::messages::Lineage;
 use crate::turns::Turns;
 use crate::{Client, Failure, Remuda, Storage};
 
@@ -19,6 +20,7 @@ pub struct Member {
     pub authors: Option<Authors>,
     /// Whether this device has used a stream that the current one replaced.
     pub has_formers: bool,
+    lineage: Rc<Lineage>,
     /// Wakes the task that releases held entries.
     on_held: RefCell<Option<Sender<()>>>,
     /// An append's turn ends when it has stored its lane's name.
@@ -26,8 +28,15 @@ pub struct Member {
 }
 
 impl Member {
-    pub fn new(source: Rc<Source>, authors: Option<Authors>, has_formers: bool) -> Self {
-        Self { source, authors, has_formers, on_held: RefCell::default(), appends: Turns::default() }
+    pub fn new(source: Rc<Source>, authors: Option<Authors>, has_formers: bool, lineage: Lineage) -> Self {
+        Self {
+            source,
+            authors,
+            has_formers,
+            lineage: Rc::new(lineage),
+            on_held: RefCell::default(),
+            appends: Turns::default(),
+        }
     }
 
     /// Yields after this tab has stored one or more appends that must wait behind held entries.
@@ -55,6 +64,12 @@ impl Member {
 }
 
 impl Remuda {
+    /// Without an access endpoint, a stream has no known predecessor.
+    pub(crate) fn lineage(&self) -> Rc<Lineage> {
+        let first = || Rc::new(Lineage::first(self.client().stream_id));
+        self.member().map_or_else(first, |member| Rc::clone(&member.lineage))
+    }
+
     /// The user whom the access endpoint has named. Otherwise it is the user of the [`Storage`], or `default`.
     ///
     /// After an offline start it is this browser's last user. If the endpoint then names another, the connection ends.

@@ -75,7 +75,11 @@ impl Route {
         if let Some(stored) = stored.filter(|_| is_renewal) {
             fields["renews"] = renewal_tag(stored).into();
         }
-        let answer = self.request_answer(fields.clone(), stored, timeout_ms).await?;
+        let mut answer = self.request_answer(fields.clone(), stored, timeout_ms).await?;
+        if answer.lacks_places() {
+            fields["wantsPlaces"] = true.into();
+            answer = self.request_answer(fields.clone(), stored, timeout_ms).await?;
+        }
         let revocable = stored.filter(|stored| stored.renewal_token.is_some());
         if revocable.is_none_or(|stored| admit(&stored.seat(), &answer.seat()) != Admission::FewerRights) {
             return Ok(answer);
@@ -112,7 +116,11 @@ impl Route {
             "ownerOffsetMs": offset_ms,
             "aheadMs": answered_at_ms.saturating_sub(grant.not_before_ms),
         });
-        Ok(Answer::parse(body)?)
+        let mut answer = Answer::parse(body)?;
+        if let Some(stored) = stored {
+            answer.copy_places(stored);
+        }
+        Ok(answer)
     }
 
     async fn exchange(&self, mut fields: Value, stored: Option<&Answer>, timeout_ms: u64) -> Result<Accepted, Refused> {

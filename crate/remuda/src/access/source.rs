@@ -100,6 +100,7 @@ impl Source {
     pub(super) async fn start(self: &Rc<Self>) -> Result<Remuda, Failure> {
         let answer = self.answer();
         let authors = Authors::of(self, answer.stream_id(), &self.route.keys.holder)?;
+        let lineage = answer.lineage().await?;
         if let Storage::Durable { database, user, .. } = &self.storage {
             let notes = Notes::open(database, user).await?;
             stored::save_answer(&notes, &answer).await?;
@@ -108,7 +109,7 @@ impl Source {
         }
         let remuda = self.open().await?;
         self.link.replace(remuda.link());
-        let member = Rc::new(Member::new(Rc::clone(self), authors, succession::has_formers(self).await?));
+        let member = Rc::new(Member::new(Rc::clone(self), authors, succession::has_formers(self).await?, lineage));
         remuda.admit(Rc::clone(&member));
         self.confirmation.member.replace(Rc::downgrade(&member));
         succession::join(&remuda, &member).await?;

@@ -50,7 +50,13 @@ impl Remuda {
         stored.inspect_err(|_| drop(progress.borrow_mut().tickets.remove(&client_message_id)))?;
         progress.borrow_mut().note_stored(client_message_id);
         self.client().commands.send(Command::Enqueued);
-        Ok(Ticket { remuda: self.clone(), lane_id, outcome })
+        Ok(Ticket {
+            remuda: self.clone(),
+            lane_id,
+            #[cfg(feature = "access")]
+            message_id: client_message_id,
+            outcome,
+        })
     }
 
     async fn store(&self, append: Append, order: AppendOrder) -> Result<u64, Failure> {

@@ -19,6 +19,9 @@ use crate::{closed, Failure};
 pub struct Receipt {
     /// The record's place in the stream.
     pub record_id: RecordId,
+    /// The record's position, which is the same on every device and after a recovery.
+    #[cfg(feature = "access")]
+    pub position: String,
     /// The digest of the signed object.
     pub evidence: Bytes32,
     /// The signed object: the record's append receipt, or on a fast stream the checkpoint of its batch.
@@ -56,6 +59,8 @@ impl Receipts {
 pub struct Ticket {
     pub(super) remuda: Remuda,
     pub(super) lane_id: Bytes32,
+    #[cfg(feature = "access")]
+    pub(super) message_id: Bytes32,
     pub(super) outcome: oneshot::Receiver<Result<Settled, Failure>>,
 }
 
@@ -77,7 +82,13 @@ impl Ticket {
             Some(receipt) => receipt.to_bytes(),
             None => fetch_again(&self.remuda, self.lane_id, durable).await?,
         };
-        Ok(Receipt { record_id: durable.record_id, evidence: durable.evidence, bytes })
+        Ok(Receipt {
+            record_id: durable.record_id,
+            #[cfg(feature = "access")]
+            position: self.remuda.lineage().position(durable.record_id, &self.message_id),
+            evidence: durable.evidence,
+            bytes,
+        })
     }
 }
 

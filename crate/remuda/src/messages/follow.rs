@@ -52,11 +52,11 @@ impl<T: DeserializeOwned> Follower<T> {
         let lanes = remuda.client().with_former_lanes(&[lane_id]);
         Ok(Self {
             reader: remuda.reader(remuda.spec(&lanes)?, last.map_or(Start::First, Start::Last), 0),
+            list: RefCell::new(List::new(user, remuda.lineage())),
             remuda,
             lane_id,
             lanes,
             last: last.map(|count| usize::try_from(count).unwrap_or(usize::MAX)),
-            list: RefCell::new(List::new(user)),
             unsent: RefCell::default(),
             newest: Cell::new(last.is_none().then_some(0)),
             oldest: Cell::new(1),

@@ -1,6 +1,7 @@
 //! The entries of one list. It does no I/O.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::rc::Rc;
 
 use remuda_position::outbox::{OutboxEntry, OutboxState};
 use remuda_wire::erasure::{Order, Target};
@@ -10,7 +11,7 @@ use remuda_wire::{Bytes32, Remedy};
 use serde::de::DeserializeOwned;
 
 use super::unsent::{Change, Content};
-use super::{date_of, Skip};
+use super::{date_of, position, Lineage, Skip};
 use crate::{Failure, ReadItem};
 
 /// A message of the lane, or one that the user has appended and the lane does not show yet.
@@ -33,6 +34,10 @@ pub struct Entry<T> {
     pub lane_id: Bytes32,
     /// Its place in the stream, once it is confirmed.
     pub record_id: Option<RecordId>,
+    /// Its name once it is confirmed, the same on every device and after a recovery. A later message has a greater one.
+    ///
+    /// Retries and refused records that directly follow the message add an end to it, so that they count as read.
+    pub position: Option<String>,
 }
 
 /// How far an [`Entry`] has come.
@@ -54,6 +59,8 @@ pub struct Skipped {
     pub reason: Skip,
     /// Its place in the stream. A gap has none.
     pub record_id: Option<RecordId>,
+    /// The position of its record. A gap has none.
+    pub position: Option<String>,
     lane_id: Option<Bytes32>,
 }
 
@@ -67,7 +74,12 @@ pub enum End {
 pub struct List<T> {
     /// The author of the outbox's entries.
     user: Option<String>,
+    lineage: Rc<Lineage>,
     read: VecDeque<Entry<T>>,
+    /// Whether the newest item that is not hidden is the last entry. `None` before the first such item.
+    ends_with_entry: Option<bool>,
+    /// The position of the last of the hidden records with which the read items start.
+    leading_hidden: Option<String>,
     /// The authors of the read entries, by their first keys.
     authors: BTreeMap<String, Vec<Option<String>>>,
     /// The entries of the outbox, by their numbers.
@@ -80,9 +92,12 @@ pub struct List<T> {
 }
 
 impl<T: DeserializeOwned> List<T> {
-    pub fn new(user: Option<String>) -> Self {
+    pub fn new(user: Option<String>, lineage: Rc<Lineage>) -> Self {
         Self {
             user,
+            lineage,
+            ends_with_entry: None,
+            leading_hidden: None,
             read: VecDeque::new(),
             authors: BTreeMap::new(),
             own: BTreeMap::new(),
@@ -114,24 +129,67 @@ impl<T: DeserializeOwned> List<T> {
         self.passed = self.passed.max(item.end().unwrap_or(StreamPoint::START));
         self.drop_passed();
         if let Some(order) = item.stored.erasure_order() {
-            return self.erase(&order);
+            self.erase(&order);
         }
-        if item.is_repeat {
-            return;
+        let before = self.count();
+        if !item.is_repeat {
+            match self.decode(item) {
+                Ok(Some(entry)) => self.show(entry, end),
+                Ok(None) => {}
+                Err(reason) => self.skip(reason, item),
+            }
         }
-        match Skip::of(item).map_or_else(|| decode(item), Err) {
-            Ok(Some(entry)) => self.show(entry, end),
-            Ok(None) => {}
-            Err(reason) => self.skip(reason, item),
+        if item.is_repeat || Skip::of(item) == Some(Skip::Author) {
+            self.note_hidden(item, end);
+        } else {
+            self.note_visible(self.count() > before, end);
         }
+    }
+
+    /// The position of a message ends with that of the last hidden record which directly follows it.
+    fn note_hidden(&mut self, item: &ReadItem, end: End) {
+        let hidden = self.lineage.position_of(item);
+        match (end, self.ends_with_entry) {
+            (End::Oldest, _) => self.leading_hidden = self.leading_hidden.take().or(hidden),
+            (End::Newest, None) => self.leading_hidden = hidden,
+            (End::Newest, Some(true)) => extend_position(self.read.back_mut(), hidden),
+            (End::Newest, Some(false)) => {}
+        }
+    }
+
+    fn note_visible(&mut self, is_entry: bool, end: End) {
+        if end == End::Newest || self.ends_with_entry.is_none() {
+            self.ends_with_entry = Some(is_entry);
+        }
+        if end == End::Oldest {
+            extend_position(self.read.front_mut().filter(|_| is_entry), self.leading_hidden.take());
+        }
+    }
+
+    /// `None` for an item that is no application record.
+    fn decode(&self, item: &ReadItem) -> Result<Option<Entry<T>>, Skip> {
+        Skip::of(item).map_or(Ok(()), Err)?;
+        let content = item.subject().and(item.content());
+        let (Some((record_id, _, header, _)), Some(content)) = (item.stored.record(), content) else { return Ok(None) };
+        let verdict = item.verdict.as_ref();
+        Ok(Some(Entry {
+            key: key_of(header.client_message_id, item.fingerprint),
+            id: header.client_message_id,
+            author: verdict.and_then(|it| it.author()).map(str::to_owned),
+            data: serde_json::from_slice(content).map_err(|error| Skip::Invalid(error.to_string()))?,
+            created_at_ms: date_of(header, verdict.and_then(|it| it.signed_at_ms)),
+            state: State::Confirmed,
+            lane_id: header.lane_id,
+            record_id: Some(record_id),
+            position: self.lineage.position_of(item),
+        }))
     }
 
     /// Takes an item again, whose author could not be checked when it was added.
     pub fn recheck(&mut self, item: &ReadItem) {
         let record_id = item.stored.record().map(|(id, ..)| id);
         let Some(at) = self.read.iter().position(|entry| entry.record_id == record_id) else { return };
-        let checked = Skip::of(item).map_or_else(|| decode::<T>(item), Err);
-        match checked {
+        match self.decode(item) {
             Ok(Some(Entry { key, author, created_at_ms, .. })) if !item.is_repeat => {
                 let authors = self.authors.entry(key).or_default();
                 if author.is_none() || !authors.contains(&author) {
@@ -149,7 +207,7 @@ impl<T: DeserializeOwned> List<T> {
     fn skip(&mut self, reason: Skip, item: &ReadItem) {
         let (record_id, lane_id) = item.stored.record().map(|(id, _, header, _)| (id, header.lane_id)).unzip();
         self.reports.extend(report_of(&reason));
-        self.skipped.push(Skipped { reason, record_id, lane_id });
+        self.skipped.push(Skipped { reason, record_id, position: self.lineage.position_of(item), lane_id });
     }
 
     /// A reader that pages backwards can meet the original of a message whose copy it shows.
@@ -183,8 +241,12 @@ impl<T: DeserializeOwned> List<T> {
             skipped.reason = Skip::Erased;
         }
         let erased = self.read.iter().filter(|it| is_erased(it.record_id, Some(it.lane_id)));
-        let lane_id = Some(order.lane_id);
-        self.skipped.extend(erased.map(|it| Skipped { reason: Skip::Erased, record_id: it.record_id, lane_id }));
+        self.skipped.extend(erased.map(|it| Skipped {
+            reason: Skip::Erased,
+            record_id: it.record_id,
+            position: it.position.as_deref().map(|it| position::of_record(it).to_owned()),
+            lane_id: Some(order.lane_id),
+        }));
         self.read.retain(|it| !is_erased(it.record_id, Some(it.lane_id)));
     }
 
@@ -196,6 +258,7 @@ impl<T: DeserializeOwned> List<T> {
             Change::Durable((_, entry)) => {
                 if let (Some(own), OutboxState::Durable(durable)) = (self.own.get_mut(&entry.number), &entry.state) {
                     (own.state, own.record_id) = (State::Confirmed, Some(durable.record_id));
+                    own.position = Some(self.lineage.position(durable.record_id, &own.id));
                 }
                 self.drop_passed();
             }
@@ -212,7 +275,7 @@ impl<T: DeserializeOwned> List<T> {
         };
         let (id, author) = (entry.request.client_message_id, self.user.clone());
         let (key, lane_id) = (key_of(id, fingerprint), entry.request.lane_id);
-        let own = Entry { key, id, author, data, created_at_ms, state, lane_id, record_id: None };
+        let own = Entry { key, id, author, data, created_at_ms, state, lane_id, record_id: None, position: None };
         self.own.insert(entry.number, own);
     }
 
@@ -221,23 +284,10 @@ impl<T: DeserializeOwned> List<T> {
     }
 }
 
-/// `None` for an item that is no application record.
-fn decode<T: DeserializeOwned>(item: &ReadItem) -> Result<Option<Entry<T>>, Skip> {
-    let (Some((record_id, _, header, _)), Some(content)) = (item.stored.record(), item.subject().and(item.content()))
-    else {
-        return Ok(None);
-    };
-    let verdict = item.verdict.as_ref();
-    Ok(Some(Entry {
-        key: key_of(header.client_message_id, item.fingerprint),
-        id: header.client_message_id,
-        author: verdict.and_then(|it| it.author()).map(str::to_owned),
-        data: serde_json::from_slice(content).map_err(|error| Skip::Invalid(error.to_string()))?,
-        created_at_ms: date_of(header, verdict.and_then(|it| it.signed_at_ms)),
-        state: State::Confirmed,
-        lane_id: header.lane_id,
-        record_id: Some(record_id),
-    }))
+fn extend_position<T>(entry: Option<&mut Entry<T>>, hidden: Option<String>) {
+    if let (Some(own), Some(hidden)) = (entry.and_then(|it| it.position.as_mut()), hidden) {
+        *own = [position::of_record(own), &hidden].concat();
+    }
 }
 
 fn key_of(id: Bytes32, fingerprint: u32) -> String {

@@ -8,9 +8,13 @@ mod follow;
 #[cfg(feature = "access")]
 mod handle;
 #[cfg(feature = "access")]
+mod lineage;
+#[cfg(feature = "access")]
 mod list;
 #[cfg(feature = "access")]
 mod outbox;
+#[cfg(feature = "access")]
+mod position;
 pub(crate) mod repeats;
 #[cfg(all(test, feature = "access"))]
 mod tests;
@@ -23,6 +27,8 @@ use remuda_wire::record::{RecordHeader, RecordKind};
 
 #[cfg(feature = "access")]
 pub use self::handle::{Messages, MessagesRequest};
+#[cfg(feature = "access")]
+pub(crate) use self::lineage::Lineage;
 #[cfg(feature = "access")]
 pub use self::list::{Entry, Skipped, State};
 #[cfg(feature = "access")]

@@ -15,6 +15,8 @@ use super::*;
 use crate::authors::Verdict;
 use crate::Failure;
 
+const STREAM: Bytes32 = Bytes32([1; 32]);
+
 fn request(id: u8, json: &str) -> AppendRequest {
     AppendRequest {
         stream_id: Bytes32::ZERO,
@@ -50,6 +52,10 @@ fn record(sequence: u64, id: u8, author: &str, json: &str) -> ReadItem {
     }
 }
 
+fn position_at(sequence: u64, id: u8) -> String {
+    Lineage::first(STREAM).position(RecordId::Standard(record_id(sequence)), &Bytes32([id; 32]))
+}
+
 fn row(number: u64, id: u8, json: &str, state: OutboxState) -> Row {
     (None, OutboxEntry { order: AppendOrder::Ordered, number, state, request: request(id, json), after: None })
 }
@@ -71,7 +77,8 @@ struct Chat {
 
 impl Chat {
     fn new() -> Self {
-        Self { list: List::new(Some("ada".into())), repeats: Repeats::default(), unsent: Unsent::default() }
+        let list = List::new(Some("ada".into()), Lineage::first(STREAM).into());
+        Self { list, repeats: Repeats::default(), unsent: Unsent::default() }
     }
 
     fn read(&mut self, end: End, items: impl IntoIterator<Item = ReadItem>) -> String {
@@ -98,6 +105,10 @@ impl Chat {
             format!("{} {}{state}", entry.author.as_deref().unwrap_or("nobody"), entry.data)
         };
         self.list.entries().map(describe).collect::<Vec<_>>().join(", ")
+    }
+
+    fn positions(&self) -> Vec<Option<String>> {
+        self.list.entries().map(|it| it.position.clone()).collect()
     }
 
     fn keys(&self) -> Vec<String> {
@@ -173,4 +184,33 @@ fn a_message_that_was_read_offline_gets_its_author_or_leaves() {
     assert_eq!(chat.read(End::Newest, unchecked), "nobody 1, nobody 2");
     lane().iter().for_each(|item| chat.list.recheck(item));
     assert_eq!(chat.shown(), "ben 1");
+}
+
+#[test]
+fn an_own_message_has_its_position_once_it_is_durable() {
+    let mut chat = Chat::new();
+    chat.outbox(&[row(1, 1, "1", OutboxState::Sent)]);
+    assert_eq!(chat.positions(), [None]);
+    chat.outbox(&[durable(1, 1, 5)]);
+    assert_eq!(chat.positions(), [Some(position_at(5, 1))]);
+    chat.read(End::Newest, [record(5, 1, "ada", "1")]);
+    assert_eq!(chat.positions(), [Some(position_at(5, 1))]);
+}
+
+#[test]
+fn a_position_covers_the_hidden_records_that_directly_follow_in_either_direction() {
+    let lane = || {
+        let authors = [(1, "ben"), (2, "forger"), (3, "forger"), (4, "ben"), (6, "forger")];
+        let mut lane = Vec::from(authors.map(|(id, author)| record(id.into(), id, author, "1")));
+        lane.insert(4, record(5, 5, "ben", "null"));
+        lane
+    };
+    let expected = [Some(position_at(1, 1) + &position_at(3, 3)), Some(position_at(4, 4))];
+    for split in 0..=lane().len() {
+        let (mut chat, mut earlier) = (Chat::new(), lane());
+        let later = earlier.split_off(split);
+        chat.read(End::Newest, later);
+        chat.read(End::Oldest, earlier.into_iter().rev());
+        assert_eq!(chat.positions(), expected, "{split}");
+    }
 }

@@ -1,0 +1,158 @@
+//! Follows a copied record back to its original, so that its position outlasts a recovery or a migration.
+
+use remuda_wire::range::StreamPoint;
+use remuda_wire::record::RecordId;
+use remuda_wire::Bytes32;
+use serde::Deserialize;
+use serde_json::Value;
+
+use super::position::{self, counted_prefix, ranked_prefix, UNKNOWN_PREFIX};
+use crate::access::{decode, invalid};
+use crate::{Failure, ReadItem};
+
+/// A stream and its predecessors, oldest first.
+#[derive(Debug)]
+pub struct Lineage(Vec<Stream>);
+
+#[derive(Debug)]
+struct Stream {
+    id: Bytes32,
+    /// The digits that start the positions of its own records.
+    prefix: String,
+    /// Where its records are in its successor. `None` for the current stream, and for a move without a map.
+    runs: Option<Vec<Run>>,
+}
+
+/// Consecutive records whose copies are consecutive too. A place is the point before a record.
+#[derive(Clone, Copy, Debug, Deserialize)]
+#[serde(from = "[u64; 5]")]
+struct Run {
+    original: StreamPoint,
+    copy: StreamPoint,
+    count: u64,
+}
+
+impl From<[u64; 5]> for Run {
+    fn from([epoch, sequence, copy_epoch, copy_sequence, count]: [u64; 5]) -> Self {
+        let original = StreamPoint { broker_epoch: epoch, next_sequence: sequence };
+        Self { original, copy: StreamPoint { broker_epoch: copy_epoch, next_sequence: copy_sequence }, count }
+    }
+}
+
+impl Lineage {
+    /// That of a stream without predecessors.
+    pub fn first(id: Bytes32) -> Self {
+        Self(vec![Stream { id, prefix: counted_prefix(0, &id), runs: None }])
+    }
+
+    /// Takes the `redirection` of an access answer, with its maps unpacked. It is null for a first stream.
+    pub fn parse(stream_id: Bytes32, redirection: &Value) -> Result<Self, Failure> {
+        let predecessors = redirection["predecessors"].as_array().into_iter().flatten();
+        let mut ids = predecessors.map(|it| decode(it, "streamId")).collect::<Result<Vec<Bytes32>, _>>()?;
+        ids.push(stream_id);
+        let stream = |(generation, id): (usize, Bytes32)| {
+            let name = id.to_string();
+            let rank = redirection["ranks"][&name].as_u64().filter(|rank| *rank > 0);
+            let mut maps = redirection["places"]["maps"].as_array().into_iter().flatten();
+            let runs = maps.find(|map| map["streamId"] == name).map(|map| Vec::deserialize(&map["runs"]));
+            let runs = runs.transpose().map_err(|_| invalid("places"))?;
+            Ok(Stream { id, prefix: rank.map_or_else(|| counted_prefix(generation, &id), ranked_prefix), runs })
+        };
+        ids.into_iter().enumerate().map(stream).collect::<Result<_, Failure>>().map(Self)
+    }
+
+    /// The position of a record of the current stream.
+    pub fn position(&self, record_id: RecordId, message_id: &Bytes32) -> String {
+        let (prefix, place) = self.origin(self.0.len() - 1, StreamPoint::before(record_id));
+        position::join(prefix, place, message_id)
+    }
+
+    /// `None` for an item that is no record, such as a gap.
+    pub fn position_of(&self, item: &ReadItem) -> Option<String> {
+        let (record_id, _, header, _) = item.stored.record()?;
+        Some(self.position(record_id, &header.client_message_id))
+    }
+
+    /// The prefix of the stream in which a record was first appended, and its place there.
+    fn origin(&self, generation: usize, place: StreamPoint) -> (&str, StreamPoint) {
+        let runs = generation.checked_sub(1).and_then(|before| self.0[before].runs.as_deref()).unwrap_or_default();
+        let is_copy = runs.last().is_some_and(|last| place < advance(last.copy, last.count));
+        if !is_copy {
+            return (&self.0[generation].prefix, place);
+        }
+        match original_of(runs, place) {
+            Some(original) => self.origin(generation - 1, original),
+            None => (UNKNOWN_PREFIX, place),
+        }
+    }
+}
+
+fn original_of(runs: &[Run], copy: StreamPoint) -> Option<StreamPoint> {
+    let run = runs[..runs.partition_point(|run| run.copy <= copy)].last()?;
+    let offset = distance(run.copy, copy).filter(|offset| *offset < run.count)?;
+    Some(advance(run.original, offset))
+}
+
+/// `None` unless `to` is a point of the same epoch, at or after `from`.
+fn distance(from: StreamPoint, to: StreamPoint) -> Option<u64> {
+    to.next_sequence.checked_sub(from.next_sequence).filter(|_| from.broker_epoch == to.broker_epoch)
+}
+
+fn advance(point: StreamPoint, count: u64) -> StreamPoint {
+    StreamPoint { next_sequence: point.next_sequence.saturating_add(count), ..point }
+}
+
+#[cfg(test)]
+mod tests {
+    use remuda_wire::record::StandardRecordId;
+    use remuda_wire::ProviderEpoch;
+    use serde_json::json;
+
+    use super::*;
+
+    const STREAMS: [Bytes32; 3] = [Bytes32([0x11; 32]), Bytes32([0x22; 32]), Bytes32([0x33; 32])];
+    const PREFIXES: [&str; 3] = ["000011111111", "000122222222", "010000000005"];
+    const MESSAGE: Bytes32 = Bytes32([0xab; 32]);
+
+    /// A fast stream, then a standard one of release 0.7.0 whose map lacks its first copy, then one with a rank.
+    fn lineage() -> Lineage {
+        let [first, second, third] = STREAMS.map(|id| id.to_string());
+        let redirection = json!({
+            "predecessors": [{ "streamId": first }, { "streamId": second }],
+            "ranks": { third: (1_u64 << 40) + 5 },
+            "places": { "maps": [
+                { "streamId": first, "runs": [[1, 10, 0, 2, 2], [2, 0, 0, 4, 1]] },
+                { "streamId": second, "runs": [[0, 1, 0, 11, 5]] },
+            ] },
+        });
+        Lineage::parse(STREAMS[2], &redirection).unwrap()
+    }
+
+    fn text(prefix: &str, broker_epoch: u64, next_sequence: u64) -> String {
+        position::join(prefix, StreamPoint { broker_epoch, next_sequence }, &MESSAGE)
+    }
+
+    fn position_in(lineage: &Lineage, sequence: u64) -> String {
+        lineage.position(RecordId::Standard(StandardRecordId { provider_epoch: ProviderEpoch, sequence }), &MESSAGE)
+    }
+
+    #[test]
+    fn a_first_stream_counts_no_predecessor() {
+        let expected = "000011111111000000000000000000000000000000ffabababab";
+        assert_eq!(position_in(&Lineage::first(STREAMS[0]), 255), expected);
+        assert_eq!(position_in(&Lineage::parse(STREAMS[0], &Value::Null).unwrap(), 255), expected);
+    }
+
+    #[test]
+    fn a_copy_has_the_position_of_its_original() {
+        let expected = [
+            text(UNKNOWN_PREFIX, 0, 1),
+            text(PREFIXES[0], 1, 10),
+            text(PREFIXES[0], 1, 11),
+            text(PREFIXES[0], 2, 0),
+            text(PREFIXES[1], 0, 5),
+            text(PREFIXES[2], 0, 16),
+        ];
+        assert_eq!([11, 12, 13, 14, 15, 16].map(|sequence| position_in(&lineage(), sequence)), expected);
+    }
+}
