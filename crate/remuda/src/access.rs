@@ -16,6 +16,7 @@ mod member;
 mod orders;
 mod packed_places;
 mod page;
+mod provider_request;
 mod refused;
 mod renewal;
 mod request;

@@ -25,7 +25,7 @@ pub(crate) use self::progress::Waiters;
 pub use self::ticket::{Receipt, Ticket};
 use crate::tabs::{Duty, Tab};
 #[cfg(feature = "access")]
-use crate::{access::Member, authors::Authors, messages::SharedOutbox, Storage};
+use crate::{access::Member, authors::Authors, messages::Companions, messages::SharedOutbox, Storage};
 use crate::{Client, Config, Failure};
 
 struct Shared {
@@ -38,6 +38,8 @@ struct Shared {
     storage: Storage,
     #[cfg(feature = "access")]
     outbox: SharedOutbox,
+    #[cfg(feature = "access")]
+    companions: Companions,
 }
 
 impl Drop for Shared {
@@ -80,6 +82,8 @@ impl Remuda {
             storage,
             #[cfg(feature = "access")]
             outbox: SharedOutbox::default(),
+            #[cfg(feature = "access")]
+            companions: Companions::default(),
         })))
     }
 
@@ -114,6 +118,11 @@ impl Remuda {
     #[cfg(feature = "access")]
     pub(crate) fn shared_outbox(&self) -> &SharedOutbox {
         &self.0.outbox
+    }
+
+    #[cfg(feature = "access")]
+    pub(crate) fn companions(&self) -> &Companions {
+        &self.0.companions
     }
 
     #[cfg(feature = "access")]

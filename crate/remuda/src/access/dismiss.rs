@@ -5,6 +5,7 @@ use remuda_position::outbox::OutboxState;
 use remuda_wire::Remedy;
 
 use super::succession;
+use crate::messages::unsent::Row;
 use crate::succession::Verdict;
 use crate::{Command, Failure, Remuda};
 
@@ -19,26 +20,32 @@ impl Remuda {
         };
         loop {
             let changed = self.outbox_changed();
-            self.ended().map_or(Ok(()), Err)?;
-            let listed = client.outbox()?.list(&client.store.outboxes(false)?, number.saturating_sub(1), 1).await?;
-            let Some((hold, entry)) = listed.into_iter().find(|(_, entry)| entry.number == number) else {
-                return Ok(());
-            };
-            // The leader deletes a withdrawn entry later, and tells nobody.
-            if matches!(&entry.state, OutboxState::Failed(it) if *it.code == *Failure::withdrawn_append().code) {
-                return Ok(());
-            }
-            let is_sent =
-                matches!(entry.state, OutboxState::Sent | OutboxState::Provisional(_) | OutboxState::Durable(_));
-            if is_sent || hold == Some(Hold::Uncertain) {
-                return Err(already_sent());
-            }
+            let Some((hold, _)) = self.check_unsent(number).await? else { return Ok(()) };
             match self.member().filter(|_| hold.is_some()) {
                 Some(member) => succession::decide(member, client, &verdict_on).await?,
                 None => client.commands.send(Command::Dismiss(number)),
             }
             changed.await;
         }
+    }
+
+    /// The entry with this number, unless it is dismissed. It fails if the provider may have the record.
+    pub(crate) async fn check_unsent(&self, number: u64) -> Result<Option<Row>, Failure> {
+        let client = self.client();
+        self.ended().map_or(Ok(()), Err)?;
+        let listed = client.outbox()?.list(&client.store.outboxes(false)?, number.saturating_sub(1), 1).await?;
+        let Some((hold, entry)) = listed.into_iter().find(|(_, entry)| entry.number == number) else {
+            return Ok(None);
+        };
+        // The leader deletes a withdrawn entry later, and tells nobody.
+        if matches!(&entry.state, OutboxState::Failed(it) if *it.code == *Failure::withdrawn_append().code) {
+            return Ok(None);
+        }
+        let is_sent = matches!(entry.state, OutboxState::Sent | OutboxState::Provisional(_) | OutboxState::Durable(_));
+        if is_sent || hold == Some(Hold::Uncertain) {
+            return Err(already_sent());
+        }
+        Ok(Some((hold, entry)))
     }
 }
 

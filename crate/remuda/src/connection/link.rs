@@ -9,7 +9,7 @@ use remuda_position::outbox::hold::Decided;
 use super::news::{outcome_of, News};
 use super::{Connection, Progress, Remuda};
 use crate::tabs::Tab;
-use crate::{closed, Client, Failure};
+use crate::{closed, Client, ErrorKind, Failure};
 
 #[derive(Clone, Default)]
 pub struct Link {
@@ -22,6 +22,33 @@ impl Remuda {
     pub(crate) fn link(&self) -> Link {
         let tab = Rc::downgrade(&self.0.tab);
         Link { client: Rc::downgrade(self.client()), tab, progress: Rc::clone(&self.0.progress) }
+    }
+
+    pub(crate) fn is_offline(&self) -> bool {
+        self.status().connection == Connection::Offline
+    }
+
+    /// Resolves once the status has another [`Connection`] after this call.
+    pub(crate) fn connection_changed(&self) -> impl Future<Output = ()> + Unpin + use<> {
+        self.0.progress.borrow_mut().connection_waiters.next()
+    }
+
+    /// Gives the failure that ends the connection.
+    pub(crate) async fn until_ended(&self) -> Result<(), Failure> {
+        loop {
+            self.ended().map_or(Ok(()), Err)?;
+            self.connection_changed().await;
+        }
+    }
+
+    /// The end of the connection or of the stream, if that has caused the failure.
+    pub(crate) async fn cause_of(&self, failure: Failure) -> Failure {
+        self.explain(self.ended().unwrap_or(failure)).await
+    }
+
+    /// Whether the user has signed out, or has turned out to be another.
+    pub(crate) fn has_lost_user(&self) -> bool {
+        self.ended().is_some_and(|failure| failure.kind() == ErrorKind::SignedOut)
     }
 }
 

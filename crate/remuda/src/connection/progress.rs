@@ -76,6 +76,8 @@ pub struct Progress {
     pub tickets: BTreeMap<Bytes32, oneshot::Sender<Result<Settled, Failure>>>,
     receipts: Receipts,
     pub outbox_waiters: Waiters,
+    #[cfg(feature = "access")]
+    pub connection_waiters: Waiters,
     pub network: Network,
     /// Whether the last request for a grant has failed. No session opens without one.
     lacks_access: bool,
@@ -110,6 +112,10 @@ impl Progress {
         if status.connection == Connection::Offline && self.listeners.status().connection != Connection::Offline {
             // These wait for the provider, and now give up.
             self.readings.values_mut().filter(|it| !it.position.is_caught_up).for_each(|it| it.waiters.wake());
+        }
+        #[cfg(feature = "access")]
+        if status.connection != self.listeners.status().connection {
+            self.connection_waiters.wake();
         }
         self.listeners.set_status(status);
     }
@@ -187,6 +193,8 @@ impl Progress {
         self.listeners.set_status(Status { connection: Connection::Closed, ..self.network.status });
         self.ended = Some(failure);
         self.wake_all();
+        #[cfg(feature = "access")]
+        self.connection_waiters.wake();
         self.tickets.clear();
         self.tasks = Tasks::default();
     }

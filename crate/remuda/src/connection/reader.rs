@@ -23,9 +23,12 @@ pub(crate) struct Reader {
 }
 
 impl Remuda {
+    pub(crate) fn key_of(&self, spec: &SubscriptionSpec, start: Start) -> PositionKey {
+        start.key(spec, spec.key(&self.client().context, &self.client().stream_id))
+    }
+
     pub(crate) fn reader(&self, spec: SubscriptionSpec, start: Start, after: u64) -> Reader {
-        let client = self.client();
-        let key = start.key(&spec, spec.key(&client.context, &client.stream_id));
+        let (client, key) = (self.client(), self.key_of(&spec, start));
         let mut progress = self.0.progress.borrow_mut();
         let reading = progress.readings.entry(key).or_insert_with(|| Reading::new(spec, start));
         reading.readers += 1;

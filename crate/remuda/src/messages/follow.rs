@@ -1,29 +1,30 @@
 //! Keeps a list current: reads the lane forwards and backwards, and follows the outbox.
 
 use std::cell::{Cell, RefCell};
+use std::rc::Rc;
 
 use futures_util::future::try_join3;
 use remuda_client::OpenedPayload;
 use remuda_position::{Boundary, PositionKey, Store};
+use remuda_wire::range::StreamPoint;
 use remuda_wire::{Bytes32, Remedy};
 use serde::de::DeserializeOwned;
 
 use super::list::{End, List};
+use super::signal::Signal;
 use super::unsent::Unsent;
 use crate::authors::Patience;
 use crate::connection::reader::Reader;
-use crate::connection::Waiters;
 use crate::turns::Turns;
-use crate::{Connection, Failure, ReadItem, Remuda, Start};
+use crate::{ErrorKind, Failure, ReadItem, Remuda, Start};
 
 /// The most records that one request for earlier ones may ask for.
 const MAX_PAGE: usize = 1_024;
 
 pub struct Follower<T> {
-    pub remuda: Remuda,
-    pub lane_id: Bytes32,
-    /// That lane, and the one that release 0.7.0 derived from the same name.
-    lanes: Vec<Bytes32>,
+    remuda: Remuda,
+    /// The lane, and the one that release 0.7.0 derived from the same name.
+    pub lanes: Vec<Bytes32>,
     reader: Reader,
     /// The number of latest messages that the list starts with. `None` starts at the oldest.
     last: Option<usize>,
@@ -40,21 +41,17 @@ pub struct Follower<T> {
     paging: Turns,
     pub has_earlier: Cell<bool>,
     pub is_caught_up: Cell<bool>,
-    pub failure: RefCell<Option<Failure>>,
-    /// Rises with each change.
-    pub version: Cell<u64>,
-    pub waiters: RefCell<Waiters>,
+    signal: Rc<Signal>,
 }
 
 impl<T: DeserializeOwned> Follower<T> {
-    pub fn new(remuda: Remuda, lane_id: Bytes32, last: Option<u32>) -> Result<Self, Failure> {
+    pub fn new(remuda: &Remuda, lane_id: Bytes32, last: Option<u32>, signal: &Rc<Signal>) -> Result<Self, Failure> {
         let user = remuda.own_author()?;
         let lanes = remuda.client().with_former_lanes(&[lane_id]);
         Ok(Self {
             reader: remuda.reader(remuda.spec(&lanes)?, last.map_or(Start::First, Start::Last), 0),
             list: RefCell::new(List::new(user, remuda.lineage())),
-            remuda,
-            lane_id,
+            remuda: remuda.clone(),
             lanes,
             last: last.map(|count| usize::try_from(count).unwrap_or(usize::MAX)),
             unsent: RefCell::default(),
@@ -65,25 +62,37 @@ impl<T: DeserializeOwned> Follower<T> {
             paging: Turns::default(),
             has_earlier: Cell::new(last.is_some()),
             is_caught_up: Cell::new(false),
-            failure: RefCell::default(),
-            version: Cell::new(0),
-            waiters: RefCell::default(),
+            signal: Rc::clone(signal),
         })
     }
 
     /// Lists the stored messages. A device without any first waits for the provider's, unless it is offline.
-    pub async fn open(&self) -> Result<(), Failure> {
+    /// Returns whether it had stored ones.
+    pub async fn open(&self) -> Result<bool, Failure> {
+        let is_stored = self.last_item().await?.is_some();
+        if !is_stored {
+            self.until_settled().await?;
+        }
+        self.open_stored().await?;
+        Ok(is_stored)
+    }
+
+    pub async fn open_stored(&self) -> Result<(), Failure> {
         if self.last_item().await?.is_some() {
             self.start().await?;
-        } else {
-            self.until_settled().await?;
         }
         self.read_lane().await?;
         self.read_outbox().await
     }
 
+    /// Whether the lane may have unread records after this place.
+    pub fn lacks_after(&self, place: StreamPoint) -> bool {
+        let first = self.list.borrow().first_place;
+        self.has_earlier.get() && first.map_or(self.is_caught_up.get(), |first| first > place)
+    }
+
     /// Runs until the subscription or the connection ends.
-    pub async fn run(&self) {
+    pub async fn run(&self) -> Result<(), Failure> {
         let lane = async {
             loop {
                 let changed = self.reader.changed();
@@ -99,15 +108,13 @@ impl<T: DeserializeOwned> Follower<T> {
                 changed.await;
             }
         };
-        let Err::<((), (), ()), _>(failure) = try_join3(lane, outbox, self.recheck()).await else { return };
-        self.failure.replace(Some(self.remuda.explain(self.remuda.ended().unwrap_or(failure)).await));
-        self.changed();
+        try_join3(lane, outbox, self.recheck()).await.map(|((), (), ())| ())
     }
 
     /// Judges the unchecked items once the endpoint gives their certificates.
     async fn recheck(&self) -> Result<(), Failure> {
         loop {
-            let changed = self.waiters.borrow_mut().next();
+            let changed = self.signal.next();
             let Some((key, number)) = self.unchecked.borrow_mut().pop() else {
                 changed.await;
                 continue;
@@ -147,7 +154,7 @@ impl<T: DeserializeOwned> Follower<T> {
             self.until_settled().await?;
             match self.add_fetched(count, &mut added).await {
                 // A connected caller takes a short page for the start of the history.
-                Err(failure) if added > 0 && failure.remedy == Remedy::Retry && self.is_offline() => {}
+                Err(failure) if added > 0 && failure.remedy == Remedy::Retry && self.remuda.is_offline() => {}
                 Err(failure) => return Err(failure),
                 Ok(()) if added < count => {
                     self.has_earlier.set(false);
@@ -215,7 +222,7 @@ impl<T: DeserializeOwned> Follower<T> {
     }
 
     /// Adds up to `count` stored messages before the oldest, and returns their number.
-    async fn add_stored(&self, count: usize) -> Result<usize, Failure> {
+    pub async fn add_stored(&self, count: usize) -> Result<usize, Failure> {
         let mut added = 0;
         while added < count && !self.is_whole.get() {
             let page = self.next_stored(MAX_PAGE.min(count - added)).await?;
@@ -262,7 +269,7 @@ impl<T: DeserializeOwned> Follower<T> {
         let client = self.remuda.client();
         let newest_key = client.keyring().and_then(|keyring| keyring.generations().next_back());
         let sealed = items.filter(|item| item.opened == OpenedPayload::Sealed).filter_map(ReadItem::record);
-        if self.is_offline() || sealed.map(|(header, _)| header.encryption_generation).max() <= newest_key {
+        if self.remuda.is_offline() || sealed.map(|(header, _)| header.encryption_generation).max() <= newest_key {
             return Ok(false);
         }
         client.renew_grant().await.map(|_| true)
@@ -277,7 +284,7 @@ impl<T: DeserializeOwned> Follower<T> {
         loop {
             let changed = self.reader.changed();
             self.reader.failure_past_gaps().map_or(Ok(()), Err)?;
-            if self.reader.is_caught_up() || self.is_offline() {
+            if self.reader.is_caught_up() || self.remuda.is_offline() {
                 return Ok(());
             }
             changed.await;
@@ -290,14 +297,14 @@ impl<T: DeserializeOwned> Follower<T> {
         Ok(self.remuda.client().store.load(key).await?.map(|stored| Boundary::stored(key, stored).last_item()))
     }
 
-    fn is_offline(&self) -> bool {
-        self.remuda.status().connection == Connection::Offline
-    }
-
     fn changed(&self) {
         let reports = std::mem::take(&mut self.list.borrow_mut().reports);
         reports.into_iter().for_each(|failure| self.remuda.link().report(failure));
-        self.version.set(self.version.get() + 1);
-        self.waiters.borrow_mut().wake();
+        self.signal.raise();
     }
+}
+
+/// Whether the same read may succeed later.
+pub fn may_pass(failure: &Failure) -> bool {
+    failure.remedy == Remedy::Retry || matches!(failure.kind(), ErrorKind::Offline | ErrorKind::OutcomeUnknown)
 }

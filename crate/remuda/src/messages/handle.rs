@@ -5,16 +5,15 @@ use std::future::IntoFuture;
 use std::marker::PhantomData;
 use std::rc::Rc;
 
-use futures_util::future::{abortable, AbortHandle, LocalBoxFuture};
-use futures_util::FutureExt;
+use futures_util::future::LocalBoxFuture;
 use remuda_wire::range::MAX_LAST_RECORDS;
 use serde::de::DeserializeOwned;
 use serde::Serialize;
-use wasm_bindgen_futures::spawn_local;
 
-use super::follow::Follower;
-use super::{Entry, Skipped};
-use crate::{ErrorKind, Failure, Remuda, Ticket};
+use super::conversation::Conversation;
+use super::signal::Task;
+use super::{change, Entry, Skipped};
+use crate::{Failure, Remuda, Ticket};
 
 impl Remuda {
     /// Opens a lane as a list of JSON messages. Await the result to start at the oldest retained message.
@@ -54,29 +53,18 @@ impl<T: DeserializeOwned + 'static> IntoFuture for MessagesRequest<T> {
             if last.is_some_and(|count| !(1..=MAX_LAST_RECORDS).contains(&count)) {
                 return Err(Failure::argument("Pass from 1 to 10,000 to `last`."));
             }
-            let follower = Rc::new(Follower::new(remuda.clone(), remuda.lane(&lane), last)?);
-            if let Err(failure) = follower.open().await {
-                return Err(remuda.explain(remuda.ended().unwrap_or(failure)).await);
+            match Conversation::open(&remuda, remuda.lane(&lane), last).await {
+                Ok((list, task)) => Ok(Messages { seen: Cell::new(list.signal.version()), list, _task: Rc::new(task) }),
+                Err(failure) => Err(remuda.cause_of(failure).await),
             }
-            let running = Rc::clone(&follower);
-            let (task, abort) = abortable(async move { running.run().await });
-            spawn_local(task.map(drop));
-            Ok(Messages { seen: Cell::new(follower.version.get()), follower, _task: Rc::new(Task(abort)) })
         })
     }
 }
 
-struct Task(AbortHandle);
-
-impl Drop for Task {
-    fn drop(&mut self) {
-        self.0.abort();
-    }
-}
-
-/// The messages of one lane, with the user's unsent ones at the end. It follows the lane until its last clone is dropped.
+/// The messages of one lane, with their edits and reactions, and with the user's unsent ones at the end.
+/// It follows the lane until its last clone is dropped.
 pub struct Messages<T> {
-    follower: Rc<Follower<T>>,
+    list: Rc<Conversation<T>>,
     _task: Rc<Task>,
     /// The version at which [`Self::changed`] last returned.
     seen: Cell<u64>,
@@ -84,7 +72,7 @@ pub struct Messages<T> {
 
 impl<T> Clone for Messages<T> {
     fn clone(&self) -> Self {
-        Self { follower: Rc::clone(&self.follower), _task: Rc::clone(&self._task), seen: self.seen.clone() }
+        Self { list: Rc::clone(&self.list), _task: Rc::clone(&self._task), seen: self.seen.clone() }
     }
 }
 
@@ -94,26 +82,26 @@ impl<T: DeserializeOwned> Messages<T> {
     where
         T: Clone,
     {
-        let has_lost_user = |it: Failure| it.kind() == ErrorKind::SignedOut;
-        if self.follower.remuda.ended().is_some_and(has_lost_user) {
+        if self.list.remuda.has_lost_user() {
             return Vec::new();
         }
-        self.follower.list.borrow().entries().cloned().collect()
+        self.list.entries()
     }
 
     /// The gaps and the records that are no messages, as far as the list has read.
     pub fn skipped(&self) -> Vec<Skipped> {
-        self.follower.list.borrow().skipped.clone()
+        self.list.messages.list.borrow().skipped.clone()
     }
 
-    /// Whether the list has the messages that the provider had when it opened. Until then, an empty list may be loading.
+    /// Whether the list has the messages and the changes that the provider had when it opened.
+    /// Until then, an empty list may be loading.
     pub fn is_caught_up(&self) -> bool {
-        self.follower.is_caught_up.get()
+        self.list.is_caught_up()
     }
 
     /// False once the list starts with the oldest retained message.
     pub fn has_earlier(&self) -> bool {
-        self.follower.has_earlier.get()
+        self.list.messages.has_earlier.get()
     }
 
     /// Waits until the list has changed since this clone's last call. Dropping the future loses no change.
@@ -121,24 +109,17 @@ impl<T: DeserializeOwned> Messages<T> {
     /// # Errors
     /// The failure that has ended the subscription or the connection. It comes after the last change.
     pub async fn changed(&self) -> Result<(), Failure> {
-        loop {
-            let version = self.follower.version.get();
-            if self.seen.replace(version) != version {
-                return Ok(());
-            }
-            self.follower.failure.borrow().clone().map_or(Ok(()), Err)?;
-            let woken = self.follower.waiters.borrow_mut().next();
-            woken.await;
-        }
+        self.list.signal.changed_since(&self.seen).await
     }
 
     /// Adds `count` earlier messages to the front of the list, and returns the number that it found.
     /// Fewer mean that the retained history starts there, or that the client is offline and has stored no more.
     ///
     /// # Errors
-    /// [`ErrorKind::Offline`] if none is stored and the provider cannot be reached. Otherwise a `verify/…` or a `store/…`.
+    /// [`crate::ErrorKind::Offline`] if none is stored and the provider cannot be reached.
+    /// Otherwise a `verify/…` or a `store/…`.
     pub async fn load_earlier(&self, count: usize) -> Result<usize, Failure> {
-        self.follower.load_earlier(count).await
+        self.list.load_earlier(count).await
     }
 
     /// Stores a message in the outbox, also offline. The list has it when this returns.
@@ -149,30 +130,44 @@ impl<T: DeserializeOwned> Messages<T> {
     where
         T: Serialize,
     {
-        let unreadable = |error| Failure::argument(&format!("Readers could not parse the message's JSON: {error}."));
-        let payload = serde_json::to_vec(data).map_err(unreadable)?;
-        serde_json::from_slice::<T>(&payload).map_err(unreadable)?;
-        let Follower { remuda, lane_id, .. } = &*self.follower;
-        let ticket = remuda.append(*lane_id, payload).await?;
-        if let Err(failure) = self.follower.read_outbox().await {
-            remuda.link().report(failure);
-        }
-        Ok(ticket)
+        self.list.append(self.list.lane_id, encode(data)?).await
     }
 
-    /// Deletes an entry that has failed, or takes back an unsent one. After a success it is never sent.
+    /// Replaces the `data` of the user's own message in every list, also offline and before the message is sent.
+    ///
+    /// # Errors
+    /// `client/not-author`, `provider/verb-denied` for a viewer, and those of [`Self::append`].
+    /// `misuse/argument` for an entry of another lane, or one without a known author.
+    pub async fn edit(&self, entry: &Entry<T>, data: &T) -> Result<Ticket, Failure>
+    where
+        T: Serialize,
+    {
+        let user = self.list.remuda.own_author()?;
+        self.list.change(entry, change::edit(entry, user.as_deref(), &encode(data)?)?).await
+    }
+
+    /// Adds the user's reaction to a message, or takes it back, also offline. A reaction has up to 64 characters.
+    ///
+    /// # Errors
+    /// Those of [`Self::edit`], except `client/not-author`.
+    pub async fn react(&self, entry: &Entry<T>, reaction: &str, is_on: bool) -> Result<Ticket, Failure> {
+        let user = self.list.remuda.own_author()?;
+        self.list.change(entry, change::reaction(entry, user.as_deref(), reaction, is_on)?).await
+    }
+
+    /// Deletes an entry that has failed, or takes back an unsent one, with its unsent edits and reactions.
+    /// After a success it is never sent. If only its changes have failed or are unsent, it takes back those.
     ///
     /// # Errors
     /// `client/already-sent` if the provider may have the message, a `store/…`, or the failure that has ended the connection.
     pub async fn dismiss(&self, entry: &Entry<T>) -> Result<(), Failure> {
-        let is_confirmed = |it: &Entry<T>| it.key == entry.key && it.state == super::State::Confirmed;
-        if self.follower.list.borrow().entries().any(is_confirmed) {
-            return Err(crate::access::already_sent());
-        }
-        let numbers = self.follower.list.borrow().numbers_of(&entry.key);
-        for number in numbers {
-            self.follower.remuda.dismiss(number).await?;
-        }
-        self.follower.read_outbox().await
+        self.list.dismiss(entry).await
     }
+}
+
+fn encode<T: DeserializeOwned + Serialize>(data: &T) -> Result<String, Failure> {
+    let unreadable = |error| Failure::argument(&format!("Readers could not parse the message's JSON: {error}."));
+    let json = serde_json::to_string(data).map_err(unreadable)?;
+    serde_json::from_str::<T>(&json).map_err(unreadable)?;
+    Ok(json)
 }

@@ -12,7 +12,7 @@ use serde::de::DeserializeOwned;
 
 use super::unsent::{Change, Content};
 use super::{date_of, position, Lineage, Skip};
-use crate::{Failure, ReadItem};
+use crate::{Authorship, Failure, ReadItem};
 
 /// A message of the lane, or one that the user has appended and the lane does not show yet.
 #[derive(Clone, Debug, PartialEq)]
@@ -20,15 +20,21 @@ use crate::{Failure, ReadItem};
 pub struct Entry<T> {
     /// Unique in the list, and the same before and after the confirmation.
     pub key: String,
-    /// The id that its writer has chosen. Another message can name it, for instance to edit it.
+    /// The id that its writer has chosen. Another message can name it, for instance in a reply.
     pub id: Bytes32,
     /// The user who signed it. `None` on a stream without authors, for the owner, and while the author cannot be checked.
     pub author: Option<String>,
-    /// The message.
+    /// Whether the stream's owner has signed it.
+    pub is_owner: bool,
+    /// The message, as last edited.
     pub data: T,
     /// By the writer's clock, in milliseconds since 1970.
     pub created_at_ms: u64,
-    /// How far it has come.
+    /// The date of the edit that gives `data`.
+    pub edited_at_ms: Option<u64>,
+    /// In the order in which they came.
+    pub reactions: Vec<Reaction>,
+    /// How far it has come, with the user's edits and reactions.
     pub state: State,
     /// Its lane.
     pub lane_id: Bytes32,
@@ -38,6 +44,22 @@ pub struct Entry<T> {
     ///
     /// Retries and refused records that directly follow the message add an end to it, so that they count as read.
     pub position: Option<String>,
+}
+
+impl<T> Entry<T> {
+    pub(super) fn place(&self) -> Option<StreamPoint> {
+        self.record_id.map(StreamPoint::before)
+    }
+}
+
+/// One text with which users have reacted to an [`Entry`].
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Reaction {
+    /// Usually an emoji.
+    pub reaction: String,
+    /// In the order in which they reacted.
+    pub users: Vec<String>,
 }
 
 /// How far an [`Entry`] has come.
@@ -86,6 +108,8 @@ pub struct List<T> {
     own: BTreeMap<u64, Entry<T>>,
     /// The point after the newest record that was read, also if that is no message.
     passed: StreamPoint,
+    /// The place of the oldest such record.
+    pub first_place: Option<StreamPoint>,
     pub skipped: Vec<Skipped>,
     /// The failures that the application should hear of.
     pub reports: Vec<Failure>,
@@ -102,6 +126,7 @@ impl<T: DeserializeOwned> List<T> {
             authors: BTreeMap::new(),
             own: BTreeMap::new(),
             passed: StreamPoint::START,
+            first_place: None,
             skipped: Vec::new(),
             reports: Vec::new(),
         }
@@ -110,6 +135,10 @@ impl<T: DeserializeOwned> List<T> {
     /// The number of messages that were read from the lane.
     pub fn count(&self) -> usize {
         self.read.len()
+    }
+
+    pub fn oldest_place(&self) -> Option<StreamPoint> {
+        self.read.front()?.place()
     }
 
     /// The read messages, and then the user's others.
@@ -127,6 +156,8 @@ impl<T: DeserializeOwned> List<T> {
 
     pub fn add(&mut self, item: &ReadItem, end: End) {
         self.passed = self.passed.max(item.end().unwrap_or(StreamPoint::START));
+        let place = item.stored.record().map(|(id, ..)| StreamPoint::before(id));
+        self.first_place = self.first_place.into_iter().chain(place).min();
         self.drop_passed();
         if let Some(order) = item.stored.erasure_order() {
             self.erase(&order);
@@ -176,8 +207,11 @@ impl<T: DeserializeOwned> List<T> {
             key: key_of(header.client_message_id, item.fingerprint),
             id: header.client_message_id,
             author: verdict.and_then(|it| it.author()).map(str::to_owned),
+            is_owner: verdict.is_some_and(|it| it.authorship == Some(Authorship::Owner)),
             data: serde_json::from_slice(content).map_err(|error| Skip::Invalid(error.to_string()))?,
             created_at_ms: date_of(header, verdict.and_then(|it| it.signed_at_ms)),
+            edited_at_ms: None,
+            reactions: Vec::new(),
             state: State::Confirmed,
             lane_id: header.lane_id,
             record_id: Some(record_id),
@@ -190,11 +224,12 @@ impl<T: DeserializeOwned> List<T> {
         let record_id = item.stored.record().map(|(id, ..)| id);
         let Some(at) = self.read.iter().position(|entry| entry.record_id == record_id) else { return };
         match self.decode(item) {
-            Ok(Some(Entry { key, author, created_at_ms, .. })) if !item.is_repeat => {
+            Ok(Some(Entry { key, author, is_owner, created_at_ms, .. })) if !item.is_repeat => {
                 let authors = self.authors.entry(key).or_default();
                 if author.is_none() || !authors.contains(&author) {
                     authors.push(author.clone());
-                    (self.read[at].author, self.read[at].created_at_ms) = (author, created_at_ms);
+                    let entry = &mut self.read[at];
+                    (entry.author, entry.is_owner, entry.created_at_ms) = (author, is_owner, created_at_ms);
                     return;
                 }
             }
@@ -275,7 +310,20 @@ impl<T: DeserializeOwned> List<T> {
         };
         let (id, author) = (entry.request.client_message_id, self.user.clone());
         let (key, lane_id) = (key_of(id, fingerprint), entry.request.lane_id);
-        let own = Entry { key, id, author, data, created_at_ms, state, lane_id, record_id: None, position: None };
+        let own = Entry {
+            key,
+            id,
+            author,
+            is_owner: false,
+            data,
+            created_at_ms,
+            edited_at_ms: None,
+            reactions: Vec::new(),
+            state,
+            lane_id,
+            record_id: None,
+            position: None,
+        };
         self.own.insert(entry.number, own);
     }
 

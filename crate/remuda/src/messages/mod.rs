@@ -4,6 +4,12 @@
 //! of the outbox follow them.
 
 #[cfg(feature = "access")]
+mod change;
+#[cfg(feature = "access")]
+mod companions;
+#[cfg(feature = "access")]
+mod conversation;
+#[cfg(feature = "access")]
 mod follow;
 #[cfg(feature = "access")]
 mod handle;
@@ -14,8 +20,12 @@ mod list;
 #[cfg(feature = "access")]
 mod outbox;
 #[cfg(feature = "access")]
+mod poll;
+#[cfg(feature = "access")]
 mod position;
 pub(crate) mod repeats;
+#[cfg(feature = "access")]
+mod signal;
 #[cfg(all(test, feature = "access"))]
 mod tests;
 #[doc(hidden)]
@@ -26,11 +36,13 @@ use remuda_verify::authors::{date_in, Authorship};
 use remuda_wire::record::{RecordHeader, RecordKind};
 
 #[cfg(feature = "access")]
+pub(crate) use self::companions::Companions;
+#[cfg(feature = "access")]
 pub use self::handle::{Messages, MessagesRequest};
 #[cfg(feature = "access")]
 pub(crate) use self::lineage::Lineage;
 #[cfg(feature = "access")]
-pub use self::list::{Entry, Skipped, State};
+pub use self::list::{Entry, Reaction, Skipped, State};
 #[cfg(feature = "access")]
 pub(crate) use self::outbox::SharedOutbox;
 use crate::ReadItem;
