@@ -12,6 +12,7 @@ mod dismiss;
 mod first_answer;
 mod forget;
 mod held;
+mod marks;
 mod member;
 mod orders;
 mod packed_places;

@@ -7,6 +7,7 @@ use remuda_wire::grant::StreamGrant;
 
 use super::answer::Answer;
 use super::first_answer::LastUser;
+use super::marks::delete_marks;
 use super::refused::{stream_deleted, Refused};
 use super::request::Route;
 use super::stored;
@@ -37,6 +38,7 @@ impl Remains<'_> {
     pub async fn delete(&self) -> Result<(), Failure> {
         for grant in self.grants().await? {
             self.open(&grant).await?.remove_stream(grant.stream_id).await?;
+            delete_marks(self.visits.notes, grant.stream_id).await?;
             stored::delete_answer(self.visits.notes, grant.stream_id).await?;
         }
         Ok(self.visits.forget_keys().await?)

@@ -93,7 +93,7 @@ impl Source {
     }
 
     /// As [`Self::renew`], for a client that has not asked.
-    pub(super) async fn renew_and_offer(self: Rc<Self>) {
+    pub async fn renew_and_offer(self: Rc<Self>) {
         let Some(grant) = Rc::clone(&self).renew().await else { return };
         let Ok(client) = self.link().client() else { return };
         match client.offer_grant(grant) {

@@ -2,6 +2,7 @@
 
 use std::cell::{OnceCell, RefCell};
 use std::collections::BTreeSet;
+use std::future::Future;
 use std::rc::Rc;
 
 use ed25519_dalek::Signer;
@@ -85,6 +86,11 @@ impl Source {
 
     pub fn answer(&self) -> Rc<Answer> {
         Rc::clone(&self.latest.borrow())
+    }
+
+    /// Resolves once the endpoint has given another grant after this call.
+    pub fn next_answer(&self) -> impl Future<Output = ()> + Unpin + use<> {
+        self.answers.borrow_mut().next()
     }
 
     pub fn authors(&self) -> Value {

@@ -58,6 +58,8 @@ pub struct Reading {
     pub spec: SubscriptionSpec,
     pub start: Start,
     pub readers: usize,
+    /// False while its readers want only the stored items.
+    pub is_subscribed: bool,
     pub position: Position,
     pub failure: Option<Failure>,
     pub waiters: Waiters,
@@ -65,7 +67,15 @@ pub struct Reading {
 
 impl Reading {
     pub fn new(spec: SubscriptionSpec, start: Start) -> Self {
-        Self { spec, start, readers: 0, position: Position::default(), failure: None, waiters: Waiters::default() }
+        Self {
+            spec,
+            start,
+            readers: 0,
+            is_subscribed: false,
+            position: Position::default(),
+            failure: None,
+            waiters: Waiters::default(),
+        }
     }
 }
 

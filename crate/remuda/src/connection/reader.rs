@@ -28,14 +28,21 @@ impl Remuda {
     }
 
     pub(crate) fn reader(&self, spec: SubscriptionSpec, start: Start, after: u64) -> Reader {
-        let (client, key) = (self.client(), self.key_of(&spec, start));
-        let mut progress = self.0.progress.borrow_mut();
-        let reading = progress.readings.entry(key).or_insert_with(|| Reading::new(spec, start));
-        reading.readers += 1;
-        reading.failure = None;
-        let (spec, start) = (reading.spec.clone(), reading.start);
+        let reader = self.stored_reader(spec, start, after);
+        let (spec, start) = reader.reading(|it| {
+            (it.failure, it.is_subscribed) = (None, true);
+            (it.spec.clone(), it.start)
+        });
         let is_default = start == Start::default_of(&spec);
-        client.commands.send(if is_default { Command::Subscribe(spec) } else { Command::SubscribeFrom(spec, start) });
+        let command = if is_default { Command::Subscribe(spec) } else { Command::SubscribeFrom(spec, start) };
+        self.client().commands.send(command);
+        reader
+    }
+
+    /// As [`Self::reader`], but it does not subscribe.
+    pub(crate) fn stored_reader(&self, spec: SubscriptionSpec, start: Start, after: u64) -> Reader {
+        let key = self.key_of(&spec, start);
+        self.0.progress.borrow_mut().readings.entry(key).or_insert_with(|| Reading::new(spec, start)).readers += 1;
         Reader { remuda: self.clone(), key, after }
     }
 }
@@ -152,8 +159,10 @@ impl Drop for Reader {
     fn drop(&mut self) {
         self.reading(|it| it.readers -= 1);
         if self.reading(|it| it.readers == 0) {
-            self.remuda.0.progress.borrow_mut().readings.remove(&self.key);
-            self.remuda.client().commands.send(Command::Unsubscribe(self.key));
+            let reading = self.remuda.0.progress.borrow_mut().readings.remove(&self.key);
+            if reading.is_some_and(|it| it.is_subscribed) {
+                self.remuda.client().commands.send(Command::Unsubscribe(self.key));
+            }
         }
     }
 }

@@ -1,11 +1,13 @@
 //! Keeps a list current: reads the lane forwards and backwards, and follows the outbox.
 
 use std::cell::{Cell, RefCell};
+use std::pin::pin;
 use std::rc::Rc;
 
-use futures_util::future::try_join3;
+use futures_util::future::{select, try_join3};
 use remuda_client::OpenedPayload;
 use remuda_position::{Boundary, PositionKey, Store};
+use remuda_web::network::Pause;
 use remuda_wire::range::StreamPoint;
 use remuda_wire::{Bytes32, Remedy};
 use serde::de::DeserializeOwned;
@@ -13,13 +15,22 @@ use serde::de::DeserializeOwned;
 use super::list::{End, List};
 use super::signal::Signal;
 use super::unsent::Unsent;
+use super::Skip;
 use crate::authors::Patience;
 use crate::connection::reader::Reader;
 use crate::turns::Turns;
-use crate::{ErrorKind, Failure, ReadItem, Remuda, Start};
+use crate::{ErrorKind, Failure, ReadItem, Remuda, Start, SubscriptionSpec};
 
 /// The most records that one request for earlier ones may ask for.
 const MAX_PAGE: usize = 1_024;
+
+/// Where a [`Follower::glance`] gets its records.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Origin {
+    Store,
+    /// It downloads those that the device lacks, and waits while offline.
+    Provider,
+}
 
 pub struct Follower<T> {
     remuda: Remuda,
@@ -41,15 +52,36 @@ pub struct Follower<T> {
     paging: Turns,
     pub has_earlier: Cell<bool>,
     pub is_caught_up: Cell<bool>,
+    /// Whether the application sees the list.
+    is_shown: bool,
     signal: Rc<Signal>,
 }
 
 impl<T: DeserializeOwned> Follower<T> {
     pub fn new(remuda: &Remuda, lane_id: Bytes32, last: Option<u32>, signal: &Rc<Signal>) -> Result<Self, Failure> {
+        Self::with(remuda, lane_id, last, Some(Rc::clone(signal)), Remuda::reader)
+    }
+
+    /// One look at the latest messages. It reports none of the records that it skips.
+    pub fn glance(remuda: &Remuda, lane_id: Bytes32, last: u32, origin: Origin) -> Result<Self, Failure> {
+        let open = match origin {
+            Origin::Store => Remuda::stored_reader,
+            Origin::Provider => Remuda::reader,
+        };
+        Self::with(remuda, lane_id, Some(last), None, open)
+    }
+
+    fn with(
+        remuda: &Remuda,
+        lane_id: Bytes32,
+        last: Option<u32>,
+        signal: Option<Rc<Signal>>,
+        open: fn(&Remuda, SubscriptionSpec, Start, u64) -> Reader,
+    ) -> Result<Self, Failure> {
         let user = remuda.own_author()?;
         let lanes = remuda.client().with_former_lanes(&[lane_id]);
         Ok(Self {
-            reader: remuda.reader(remuda.spec(&lanes)?, last.map_or(Start::First, Start::Last), 0),
+            reader: open(remuda, remuda.spec(&lanes)?, last.map_or(Start::First, Start::Last), 0),
             list: RefCell::new(List::new(user, remuda.lineage())),
             remuda: remuda.clone(),
             lanes,
@@ -62,7 +94,8 @@ impl<T: DeserializeOwned> Follower<T> {
             paging: Turns::default(),
             has_earlier: Cell::new(last.is_some()),
             is_caught_up: Cell::new(false),
-            signal: Rc::clone(signal),
+            is_shown: signal.is_some(),
+            signal: signal.unwrap_or_default(),
         })
     }
 
@@ -83,6 +116,46 @@ impl<T: DeserializeOwned> Follower<T> {
         }
         self.read_lane().await?;
         self.read_outbox().await
+    }
+
+    /// Lists the latest messages, and earlier ones in pages of `count` while `lacks` says so.
+    /// Returns whether the device has all that this needs, through the point `end`.
+    pub async fn read_back(
+        &self,
+        origin: Origin,
+        end: StreamPoint,
+        count: usize,
+        lacks: impl Fn(&List<T>) -> bool,
+    ) -> Result<bool, Failure> {
+        if origin == Origin::Provider {
+            self.until_reached(end).await?;
+        }
+        let Some(boundary) = self.boundary().await? else { return Ok(false) };
+        self.start().await?;
+        while lacks(&self.list.borrow()) && self.has_earlier.get() && !self.is_whole.get() {
+            if origin == Origin::Provider {
+                self.load_earlier(count).await?;
+            } else if self.add_stored(count).await? == 0 && lacks(&self.list.borrow()) && !self.is_whole.get() {
+                return Ok(false);
+            }
+        }
+        // Online, the keys were renewed for a sealed record.
+        let is_sealed = self.list.borrow().skipped.iter().any(|it| it.reason == Skip::Sealed);
+        let awaits_key = is_sealed && self.remuda.is_offline();
+        Ok(boundary.end() >= Some(end) && self.unchecked.borrow().is_empty() && !awaits_key)
+    }
+
+    async fn until_reached(&self, end: StreamPoint) -> Result<(), Failure> {
+        for attempts in 0.. {
+            let changed = self.reader.changed();
+            self.reader.failure_past_gaps().map_or(Ok(()), Err)?;
+            if self.boundary().await?.and_then(|it| it.end()) >= Some(end) {
+                break;
+            }
+            // A position that passes no record of the lane wakes no reader.
+            select(changed, pin!(Pause::after(attempts).wait())).await;
+        }
+        Ok(())
     }
 
     /// Whether the lane may have unread records after this place.
@@ -292,14 +365,18 @@ impl<T: DeserializeOwned> Follower<T> {
     }
 
     /// `None` before the subscription has a position.
-    async fn last_item(&self) -> Result<Option<u64>, Failure> {
+    async fn boundary(&self) -> Result<Option<Boundary>, Failure> {
         let key = self.reader.key;
-        Ok(self.remuda.client().store.load(key).await?.map(|stored| Boundary::stored(key, stored).last_item()))
+        Ok(self.remuda.client().store.load(key).await?.map(|stored| Boundary::stored(key, stored)))
+    }
+
+    async fn last_item(&self) -> Result<Option<u64>, Failure> {
+        Ok(self.boundary().await?.map(|boundary| boundary.last_item()))
     }
 
     fn changed(&self) {
         let reports = std::mem::take(&mut self.list.borrow_mut().reports);
-        reports.into_iter().for_each(|failure| self.remuda.link().report(failure));
+        reports.into_iter().filter(|_| self.is_shown).for_each(|failure| self.remuda.link().report(failure));
         self.signal.raise();
     }
 }

@@ -73,6 +73,29 @@ impl Lineage {
         Some(self.position(record_id, &header.client_message_id))
     }
 
+    pub fn stream_ids(&self) -> Vec<Bytes32> {
+        self.0.iter().map(|stream| stream.id).collect()
+    }
+
+    /// A client of release 0.7.0 knows no ranks, so it counts generations in every stream.
+    pub fn current_form(&self, position: &str) -> String {
+        let given = position::prefix(position);
+        let counted = self.0.iter().enumerate().find(|(generation, it)| counted_prefix(*generation, &it.id) == given);
+        position.replacen(given, counted.map_or(given, |(_, stream)| &stream.prefix), 1)
+    }
+
+    /// The point of the current stream after a position's record. Without a copy, it follows the last copy before it.
+    /// `None` for a position of another history.
+    pub fn end_of(&self, position: &str) -> Option<StreamPoint> {
+        let (position, current) = (self.current_form(position), self.0.len() - 1);
+        let generation = match position::prefix(&position) {
+            UNKNOWN_PREFIX if current > 0 => current,
+            prefix => self.0.iter().position(|stream| stream.prefix == prefix)?,
+        };
+        let mut moves = self.0[generation..current].iter();
+        moves.try_fold(position::end(&position)?, |end, from| Some(end_of_copies(from.runs.as_ref()?, end)))
+    }
+
     /// The prefix of the stream in which a record was first appended, and its place there.
     fn origin(&self, generation: usize, place: StreamPoint) -> (&str, StreamPoint) {
         let runs = generation.checked_sub(1).and_then(|before| self.0[before].runs.as_deref()).unwrap_or_default();
@@ -91,6 +114,12 @@ fn original_of(runs: &[Run], copy: StreamPoint) -> Option<StreamPoint> {
     let run = runs[..runs.partition_point(|run| run.copy <= copy)].last()?;
     let offset = distance(run.copy, copy).filter(|offset| *offset < run.count)?;
     Some(advance(run.original, offset))
+}
+
+/// The point after the copies of the records before `end`.
+fn end_of_copies(runs: &[Run], end: StreamPoint) -> StreamPoint {
+    let Some(run) = runs[..runs.partition_point(|run| run.original < end)].last() else { return StreamPoint::START };
+    advance(run.copy, distance(run.original, end).unwrap_or(u64::MAX).min(run.count))
 }
 
 /// `None` unless `to` is a point of the same epoch, at or after `from`.
@@ -154,5 +183,18 @@ mod tests {
             text(PREFIXES[2], 0, 16),
         ];
         assert_eq!([11, 12, 13, 14, 15, 16].map(|sequence| position_in(&lineage(), sequence)), expected);
+    }
+
+    #[test]
+    fn a_position_leads_to_its_copy_or_to_the_last_one_before_it() {
+        let lineage = lineage();
+        let next_sequence = |position: String| lineage.end_of(&position).map(|end| end.next_sequence);
+        for sequence in 12..=16 {
+            assert_eq!(next_sequence(position_in(&lineage, sequence)), Some(sequence + 1));
+        }
+        assert_eq!(next_sequence(text(PREFIXES[0], 1, 99)), Some(14));
+        assert_eq!(next_sequence(text(PREFIXES[0], 1, 9)), Some(0));
+        assert_eq!(next_sequence(text("000233333333", 0, 20)), Some(21));
+        assert_eq!(next_sequence(text("000044444444", 0, 1)), None);
     }
 }

@@ -141,6 +141,10 @@ impl<T: DeserializeOwned> List<T> {
         self.read.front()?.place()
     }
 
+    pub fn take_last(&mut self) -> Option<Entry<T>> {
+        self.read.pop_back()
+    }
+
     /// The read messages, and then the user's others.
     pub fn entries(&self) -> impl Iterator<Item = &Entry<T>> {
         let mut keys = BTreeSet::new();

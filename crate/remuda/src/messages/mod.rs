@@ -14,6 +14,8 @@ mod follow;
 #[cfg(feature = "access")]
 mod handle;
 #[cfg(feature = "access")]
+mod inbox;
+#[cfg(feature = "access")]
 mod lineage;
 #[cfg(feature = "access")]
 mod list;
@@ -22,7 +24,7 @@ mod outbox;
 #[cfg(feature = "access")]
 mod poll;
 #[cfg(feature = "access")]
-mod position;
+pub(crate) mod position;
 pub(crate) mod repeats;
 #[cfg(feature = "access")]
 mod signal;
@@ -39,6 +41,8 @@ use remuda_wire::record::{RecordHeader, RecordKind};
 pub(crate) use self::companions::Companions;
 #[cfg(feature = "access")]
 pub use self::handle::{Messages, MessagesRequest};
+#[cfg(feature = "access")]
+pub use self::inbox::{Inbox, InboxRow};
 #[cfg(feature = "access")]
 pub(crate) use self::lineage::Lineage;
 #[cfg(feature = "access")]

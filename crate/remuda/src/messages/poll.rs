@@ -6,6 +6,7 @@ use std::rc::Rc;
 use futures_util::future::{select, Either};
 use remuda_web::locks::{try_lock, Lock};
 use remuda_web::network::Pause;
+use remuda_wire::range::StreamPoint;
 use remuda_wire::Remedy;
 use serde::{Deserialize, Serialize};
 
@@ -42,7 +43,37 @@ pub struct Question {
 pub struct News {
     pub cursor: String,
     pub is_reset: bool,
+    pub rows: Vec<LaneState>,
     pub begun: Vec<String>,
+}
+
+/// The provider's word on a lane. Each point follows a place of the answer.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct LaneState {
+    pub lane: String,
+    pub unread: u64,
+    #[serde(with = "place")]
+    pub mark: StreamPoint,
+    #[serde(with = "place")]
+    pub end: StreamPoint,
+    #[serde(with = "place")]
+    pub companion_end: StreamPoint,
+}
+
+mod place {
+    use remuda_verify::authors::point_after;
+    use remuda_wire::range::StreamPoint;
+    use serde::de::Error;
+    use serde::{Deserialize, Deserializer, Serializer};
+
+    pub fn serialize<S: Serializer>(point: &StreamPoint, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.serialize_str(&crate::authors::place_before(*point))
+    }
+
+    pub fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<StreamPoint, D::Error> {
+        point_after(&String::deserialize(deserializer)?).ok_or_else(|| D::Error::custom("a place is malformed"))
+    }
 }
 
 pub trait Asker {
@@ -54,7 +85,7 @@ pub trait Asker {
 
 pub struct Poll {
     remuda: Remuda,
-    source: Rc<Source>,
+    pub source: Rc<Source>,
     /// Raise it when the asker has a new question.
     pub questions: Signal,
 }

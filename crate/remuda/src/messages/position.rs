@@ -1,8 +1,14 @@
-//! The text of a position (`spec/CHANGES.md`).
+//! The text of a position (`spec/CHANGES.md`). Pass an application's text through [`check`] first.
 
+use remuda_verify::authors::point_after;
 use remuda_wire::range::StreamPoint;
-use remuda_wire::Bytes32;
+use remuda_wire::{Bytes32, Remedy};
 
+use crate::Failure;
+
+/// The digits that stand for the stream in which the record was first appended.
+const PREFIX_END: usize = 12;
+const PLACE_END: usize = 44;
 const DIGITS: usize = 52;
 /// The prefix of a copy whose original is unknown.
 pub const UNKNOWN_PREFIX: &str = "000000000000";
@@ -15,6 +21,32 @@ pub fn join(prefix: &str, place: StreamPoint, message_id: &Bytes32) -> String {
 /// The position of a message's own record.
 pub fn of_record(position: &str) -> &str {
     &position[..DIGITS]
+}
+
+/// The position through which the reader of a message has read its lane.
+pub fn of_mark(position: &str) -> &str {
+    &position[position.len() - DIGITS..]
+}
+
+pub fn check(text: &str) -> Result<&str, Failure> {
+    let is_hex = text.bytes().all(|byte| matches!(byte, b'0'..=b'9' | b'a'..=b'f'));
+    let is_position = is_hex && [DIGITS, 2 * DIGITS].contains(&text.len());
+    is_position.then_some(text).ok_or_else(|| Failure::argument("Pass the `position` of an entry or a receipt."))
+}
+
+pub fn prefix(position: &str) -> &str {
+    &position[..PREFIX_END]
+}
+
+/// The point after its record, in the stream of its prefix.
+pub fn end(position: &str) -> Option<StreamPoint> {
+    point_after(&position[PREFIX_END..PLACE_END])
+}
+
+pub fn no_message() -> Failure {
+    let meaning = "The lane has no record at this position. \
+                   The position is of another lane or tenant, or its record has expired or was lost in a restore.";
+    Failure::new("client/no-message", Remedy::Surface, meaning)
 }
 
 pub fn ranked_prefix(rank: u64) -> String {
