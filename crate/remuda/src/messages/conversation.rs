@@ -3,6 +3,7 @@
 //! A second list reads the lane's companion. It opens once that has a record, and reaches back to the oldest message.
 
 use std::cell::{Cell, OnceCell};
+use std::collections::BTreeSet;
 use std::pin::pin;
 use std::rc::Rc;
 
@@ -18,8 +19,10 @@ use serde::de::DeserializeOwned;
 use super::change::{Change, Changes};
 use super::companions::Word;
 use super::follow::{may_pass, Follower};
+use super::range::Range;
 use super::signal::{Signal, Task};
-use super::{Entry, State};
+use super::surroundings::Surroundings;
+use super::{Entry, Skipped, State};
 use crate::access::already_sent;
 use crate::turns::Turns;
 use crate::{Failure, Remuda, Start, Ticket};
@@ -28,11 +31,36 @@ use crate::{Failure, Remuda, Start, Ticket};
 pub const LATEST_CHANGES: u32 = 64;
 pub const EARLIER_CHANGES: usize = 256;
 
+/// The number of latest messages that run beside a list around a position.
+const LATEST: u32 = 50;
+
+/// The messages with which a list opens.
+pub struct Plan {
+    /// `None` starts at the oldest.
+    pub last: Option<u32>,
+    pub range: Range,
+    pub around: Option<Around>,
+}
+
+pub struct Around {
+    pub position: String,
+    /// The number of messages on each side.
+    pub count: usize,
+}
+
+impl Plan {
+    pub fn around(around: Around) -> Self {
+        Self { last: Some(LATEST), range: Range::default(), around: Some(around) }
+    }
+}
+
 pub struct Conversation<T> {
     pub remuda: Remuda,
     pub lane_id: Bytes32,
     pub signal: Rc<Signal>,
-    pub messages: Follower<T>,
+    messages: Follower<T>,
+    /// Present if the list has opened around a message before the latest ones.
+    older: OnceCell<Surroundings<T>>,
     companion: OnceCell<Follower<Change>>,
     word: Cell<Word>,
     /// Whether the last request for earlier changes has failed.
@@ -46,10 +74,11 @@ pub struct Conversation<T> {
 
 impl<T: DeserializeOwned + 'static> Conversation<T> {
     /// The list follows its lane until the task is dropped.
-    pub async fn open(remuda: &Remuda, lane_id: Bytes32, last: Option<u32>) -> Result<(Rc<Self>, Task), Failure> {
+    pub async fn open(remuda: &Remuda, lane_id: Bytes32, plan: Plan) -> Result<(Rc<Self>, Task), Failure> {
         let signal = Rc::new(Signal::default());
         let list = Rc::new(Self {
-            messages: Follower::new(remuda, lane_id, last, &signal)?,
+            messages: Follower::new(remuda, lane_id, plan.last, &signal)?,
+            older: OnceCell::new(),
             remuda: remuda.clone(),
             lane_id,
             signal,
@@ -60,7 +89,11 @@ impl<T: DeserializeOwned + 'static> Conversation<T> {
             shown_from: Cell::new(None),
             paging: Turns::default(),
         });
-        let is_stored = list.messages.open().await?;
+        list.messages.list.borrow_mut().range = plan.range;
+        let mut is_stored = list.messages.open().await?;
+        if let Some(around) = plan.around {
+            is_stored &= list.open_around(around).await?;
+        }
         list.open_stored_changes().await?;
         let running = Rc::clone(&list);
         let task = Task::spawn(async move { running.run().await });
@@ -68,6 +101,22 @@ impl<T: DeserializeOwned + 'static> Conversation<T> {
             list.until_settled().await?;
         }
         Ok((list, task))
+    }
+
+    /// Returns whether the message is among the latest stored ones.
+    async fn open_around(&self, Around { position, count }: Around) -> Result<bool, Failure> {
+        let is_latest = || self.messages.list.borrow().has_record(&position);
+        if is_latest() {
+            return Ok(true);
+        }
+        self.messages.until_settled().await?;
+        self.messages.read_lane().await?;
+        if !is_latest() {
+            self.messages.is_caught_up.get().then_some(()).ok_or_else(Failure::no_session)?;
+            let older = Surroundings::open(&self.remuda, self.lane_id, &self.messages, &position, count).await?;
+            self.older.get_or_init(|| older);
+        }
+        Ok(false)
     }
 
     async fn run(&self) {
@@ -82,13 +131,43 @@ impl<T: DeserializeOwned> Conversation<T> {
         T: Clone,
     {
         let is_shown = |it: &&Entry<T>| it.place().is_none_or(|place| Some(place) >= self.shown_from.get());
-        let mut entries: Vec<_> = self.messages.list.borrow().entries().filter(is_shown).cloned().collect();
+        let mut entries: Vec<_> = self.with_messages(|all| all.into_iter().filter(is_shown).cloned().collect());
         if let Some(companion) = self.companion.get() {
             let list = companion.list.borrow();
             let changes = Changes::new(list.entries());
             entries.iter_mut().for_each(|entry| changes.apply(entry));
         }
         entries
+    }
+
+    /// Shows the messages without their changes. The older ones come first, unless the latest have them too.
+    fn with_messages<R>(&self, look: impl FnOnce(Vec<&Entry<T>>) -> R) -> R {
+        let older = self.older.get().map(|older| older.list(&self.messages));
+        let latest = self.messages.list.borrow();
+        let joined: Vec<_> = if self.has_later() { Vec::new() } else { latest.entries().collect() };
+        let Some(older) = &older else { return look(joined) };
+        let keys: BTreeSet<_> = joined.iter().map(|entry| &entry.key).collect();
+        let is_before = |entry: &&Entry<T>| self.has_later() || entry.place() < latest.first_place;
+        let before = older.entries().filter(is_before).filter(|entry| !keys.contains(&entry.key));
+        look(before.chain(joined).collect())
+    }
+
+    pub fn skipped(&self) -> Vec<Skipped> {
+        let mut skipped = self.older.get().map(|older| older.list(&self.messages).skipped.clone()).unwrap_or_default();
+        if !self.has_later() {
+            let latest = &self.messages.list.borrow().skipped;
+            skipped.retain(|it| !latest.contains(it));
+            skipped.extend_from_slice(latest);
+        }
+        skipped
+    }
+
+    pub fn has_earlier(&self) -> bool {
+        self.older.get().map_or(&self.messages.has_earlier, |older| &older.has_earlier).get()
+    }
+
+    pub fn has_later(&self) -> bool {
+        self.older.get().is_some_and(|older| !older.has_met(&self.messages))
     }
 
     pub fn is_caught_up(&self) -> bool {
@@ -117,11 +196,24 @@ impl<T: DeserializeOwned> Conversation<T> {
     pub async fn load_earlier(&self, count: usize) -> Result<usize, Failure> {
         let _turn = self.paging.take().await;
         let _hidden = self.hide_earlier();
-        let added = self.messages.load_earlier(count).await?;
+        let added = match self.older.get() {
+            Some(older) => older.load_earlier(&self.messages, count).await?,
+            None => self.messages.load_earlier(count).await?,
+        };
         match self.cover().await {
             Err(failure) if !may_pass(&failure) => Err(failure),
             _ => Ok(added),
         }
+    }
+
+    /// Returns the number of messages that it has added.
+    pub async fn load_later(&self, count: usize) -> Result<usize, Failure> {
+        let _turn = self.paging.take().await;
+        let Some(older) = self.older.get() else { return Ok(0) };
+        let before = self.with_messages(|all| all.len());
+        let loaded = older.load_later(&self.messages, count).await;
+        self.signal.raise();
+        loaded.map(|_| self.with_messages(|all| all.len()).saturating_sub(before))
     }
 
     fn hide_earlier(&self) -> Hidden<'_> {
@@ -257,7 +349,8 @@ impl<T: DeserializeOwned> Conversation<T> {
     }
 
     fn oldest_place(&self) -> Option<StreamPoint> {
-        self.messages.list.borrow().oldest_place()
+        let older = self.older.get().and_then(|older| older.list(&self.messages).oldest_place());
+        older.or_else(|| self.messages.list.borrow().oldest_place())
     }
 
     /// Whether the companion may have unread changes of the oldest message.
@@ -304,8 +397,7 @@ struct Hidden<'a> {
 
 impl Drop for Hidden<'_> {
     fn drop(&mut self) {
-        if self.shown_from.take().is_some() {
-            self.signal.raise();
-        }
+        self.shown_from.take();
+        self.signal.raise();
     }
 }

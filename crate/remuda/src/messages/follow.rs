@@ -24,6 +24,9 @@ use crate::{ErrorKind, Failure, ReadItem, Remuda, Start, SubscriptionSpec};
 /// The most records that one request for earlier ones may ask for.
 const MAX_PAGE: usize = 1_024;
 
+/// The start of a list after a position. Each earlier page is twice as long as the last.
+pub const NEAR_END: u32 = 16;
+
 /// Where a [`Follower::glance`] gets its records.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Origin {
@@ -45,8 +48,8 @@ pub struct Follower<T> {
     newest: Cell<Option<u64>>,
     /// The number of the oldest item that the list has, or of the first one that it will get.
     oldest: Cell<i64>,
-    /// Whether the list starts where the retained history does.
-    is_whole: Cell<bool>,
+    /// Whether it has read the oldest retained item.
+    has_oldest: Cell<bool>,
     /// The items that were read while the device lacked their certificates.
     unchecked: RefCell<Vec<(PositionKey, u64)>>,
     paging: Turns,
@@ -89,7 +92,7 @@ impl<T: DeserializeOwned> Follower<T> {
             unsent: RefCell::default(),
             newest: Cell::new(last.is_none().then_some(0)),
             oldest: Cell::new(1),
-            is_whole: Cell::new(false),
+            has_oldest: Cell::new(false),
             unchecked: RefCell::default(),
             paging: Turns::default(),
             has_earlier: Cell::new(last.is_some()),
@@ -132,10 +135,10 @@ impl<T: DeserializeOwned> Follower<T> {
         }
         let Some(boundary) = self.boundary().await? else { return Ok(false) };
         self.start().await?;
-        while lacks(&self.list.borrow()) && self.has_earlier.get() && !self.is_whole.get() {
+        while lacks(&self.list.borrow()) && self.has_earlier.get() && !self.is_whole() {
             if origin == Origin::Provider {
                 self.load_earlier(count).await?;
-            } else if self.add_stored(count).await? == 0 && lacks(&self.list.borrow()) && !self.is_whole.get() {
+            } else if self.add_stored(count).await? == 0 && lacks(&self.list.borrow()) && !self.is_whole() {
                 return Ok(false);
             }
         }
@@ -167,10 +170,16 @@ impl<T: DeserializeOwned> Follower<T> {
     /// Runs until the subscription or the connection ends.
     pub async fn run(&self) -> Result<(), Failure> {
         let lane = async {
+            let mut failures = 0;
             loop {
                 let changed = self.reader.changed();
                 self.read_lane().await?;
-                changed.await;
+                if self.reader.is_caught_up() && !self.is_caught_up.get() {
+                    select(changed, pin!(Pause::after(failures).wait())).await;
+                    failures += 1;
+                } else {
+                    changed.await;
+                }
             }
         };
         let outbox = async {
@@ -220,7 +229,7 @@ impl<T: DeserializeOwned> Follower<T> {
         }
         let _turn = self.paging.take().await;
         let mut added = self.add_stored(count).await?;
-        if self.is_whole.get() {
+        if self.is_whole() {
             self.has_earlier.set(false);
             self.changed();
         } else if added < count {
@@ -240,7 +249,7 @@ impl<T: DeserializeOwned> Follower<T> {
     }
 
     /// Adds the stored items, and fails after them if the subscription has.
-    async fn read_lane(&self) -> Result<(), Failure> {
+    pub async fn read_lane(&self) -> Result<(), Failure> {
         let (is_caught_up, failure) = (self.reader.is_caught_up(), self.reader.failure_past_gaps());
         if is_caught_up && self.newest.get().is_none() {
             self.start().await?;
@@ -252,8 +261,7 @@ impl<T: DeserializeOwned> Follower<T> {
             page.iter().for_each(|item| self.list.borrow_mut().add(item, End::Newest));
             self.changed();
         }
-        if is_caught_up && !self.is_caught_up.get() {
-            self.fill().await;
+        if is_caught_up && !self.is_caught_up.get() && self.fill().await? {
             self.is_caught_up.set(true);
             self.changed();
         }
@@ -267,15 +275,48 @@ impl<T: DeserializeOwned> Follower<T> {
         let last_item = self.last_item().await?.unwrap_or(0);
         self.newest.set(Some(last_item));
         self.oldest.set(last_item.cast_signed() + 1);
-        self.add_stored(count).await.map(drop)
+        for count in page_sizes(count) {
+            if self.add_stored(count).await? < count || !self.has_after() {
+                break;
+            }
+        }
+        Ok(())
     }
 
     /// Skipped records take places among the latest ones, and an earlier list may have stored fewer.
-    async fn fill(&self) {
-        let missing = self.last.unwrap_or(0).saturating_sub(self.list.borrow().count());
+    /// Returns false if it must be called again.
+    async fn fill(&self) -> Result<bool, Failure> {
+        let last = self.last.unwrap_or(0);
+        if self.has_after() {
+            return self.reach_start(last).await;
+        }
+        let missing = last.saturating_sub(self.list.borrow().count());
         if let Err(failure) = self.load_earlier(missing).await {
             self.remuda.link().report(failure);
         }
+        Ok(true)
+    }
+
+    async fn reach_start(&self, first_page: usize) -> Result<bool, Failure> {
+        for count in page_sizes(first_page).take_while(|_| self.has_earlier.get()) {
+            match self.load_earlier(count).await {
+                Err(failure) if may_pass(&failure) => return Ok(false),
+                outcome => drop(outcome?),
+            }
+        }
+        if !self.list.borrow().range.has_start() {
+            self.list.borrow_mut().note_gap();
+        }
+        Ok(true)
+    }
+
+    fn has_after(&self) -> bool {
+        self.list.borrow().range.after.is_some()
+    }
+
+    /// Whether the list starts where the retained history or its range does.
+    fn is_whole(&self) -> bool {
+        self.has_oldest.get() || self.list.borrow().range.has_start()
     }
 
     async fn add_fetched(&self, count: usize, added: &mut usize) -> Result<(), Failure> {
@@ -283,10 +324,14 @@ impl<T: DeserializeOwned> Follower<T> {
         if self.reader.is_caught_up() && self.last_item().await?.is_none() {
             return Ok(());
         }
-        while *added < count && !self.is_whole.get() {
-            let records = u32::try_from(MAX_PAGE.min(count - *added)).unwrap_or(u32::MAX);
-            let has_more = self.reader.load_earlier(records).await?;
-            *added += self.add_stored(count - *added).await?;
+        // Pages grow while they have no message of the list.
+        let mut least = 0;
+        while *added < count && !self.is_whole() {
+            let records = (count - *added).max(least).min(MAX_PAGE);
+            let has_more = self.reader.load_earlier(u32::try_from(records).unwrap_or(u32::MAX)).await?;
+            let found = self.add_stored(count - *added).await?;
+            *added += found;
+            least = if found == 0 { 2 * records } else { 0 };
             if !has_more {
                 break;
             }
@@ -297,7 +342,7 @@ impl<T: DeserializeOwned> Follower<T> {
     /// Adds up to `count` stored messages before the oldest, and returns their number.
     pub async fn add_stored(&self, count: usize) -> Result<usize, Failure> {
         let mut added = 0;
-        while added < count && !self.is_whole.get() {
+        while added < count && !self.is_whole() {
             let page = self.next_stored(MAX_PAGE.min(count - added)).await?;
             if page.is_empty() {
                 break;
@@ -322,7 +367,7 @@ impl<T: DeserializeOwned> Follower<T> {
             self.oldest.set(*number);
             self.note_unchecked(if *number > 0 { self.reader.key } else { self.reader.key.earlier() }, item);
         }
-        self.is_whole.set(found.is_whole(count));
+        self.has_oldest.set(found.is_whole(count));
         Ok(found.items)
     }
 
@@ -338,7 +383,7 @@ impl<T: DeserializeOwned> Follower<T> {
     }
 
     /// A record can overtake its key, which then comes with the next grant. Returns whether it has asked for one.
-    async fn renews_keys(&self, items: impl Iterator<Item = &ReadItem>) -> Result<bool, Failure> {
+    pub async fn renews_keys(&self, items: impl Iterator<Item = &ReadItem>) -> Result<bool, Failure> {
         let client = self.remuda.client();
         let newest_key = client.keyring().and_then(|keyring| keyring.generations().next_back());
         let sealed = items.filter(|item| item.opened == OpenedPayload::Sealed).filter_map(ReadItem::record);
@@ -353,7 +398,7 @@ impl<T: DeserializeOwned> Follower<T> {
     }
 
     /// Waits until the subscription has caught up, or cannot now.
-    async fn until_settled(&self) -> Result<(), Failure> {
+    pub async fn until_settled(&self) -> Result<(), Failure> {
         loop {
             let changed = self.reader.changed();
             self.reader.failure_past_gaps().map_or(Ok(()), Err)?;
@@ -379,6 +424,10 @@ impl<T: DeserializeOwned> Follower<T> {
         reports.into_iter().filter(|_| self.is_shown).for_each(|failure| self.remuda.link().report(failure));
         self.signal.raise();
     }
+}
+
+fn page_sizes(first: usize) -> impl Iterator<Item = usize> {
+    std::iter::successors(Some(first), |count| Some(MAX_PAGE.min(2 * count)))
 }
 
 /// Whether the same read may succeed later.

@@ -1,65 +1,17 @@
 //! The application's handle of a list.
 
 use std::cell::Cell;
-use std::future::IntoFuture;
-use std::marker::PhantomData;
 use std::rc::Rc;
 
-use futures_util::future::LocalBoxFuture;
-use remuda_wire::range::MAX_LAST_RECORDS;
+use remuda_wire::Bytes32;
 use serde::de::DeserializeOwned;
 use serde::Serialize;
 
-use super::conversation::Conversation;
+use super::conversation::{Around, Conversation, Plan};
+use super::request::record_of;
 use super::signal::Task;
-use super::{change, Entry, Skipped};
+use super::{change, position, Entry, Skipped};
 use crate::{Failure, Remuda, Ticket};
-
-impl Remuda {
-    /// Opens a lane as a list of JSON messages. Await the result to start at the oldest retained message.
-    ///
-    /// The list has the same entries as `messages(lane).list()` of the npm package.
-    pub fn messages<T>(&self, lane: &str) -> MessagesRequest<T> {
-        MessagesRequest { remuda: self.clone(), lane: lane.to_owned(), last: None, data: PhantomData }
-    }
-}
-
-/// The result of [`Remuda::messages`]. Awaiting it gives the [`Messages`].
-///
-/// The list then has the stored messages. A device without any first waits for the provider's, unless it is offline.
-/// It fails with `misuse/argument`, a `store/…`, or the failure that ends the subscription.
-#[must_use = "await it to open the list"]
-pub struct MessagesRequest<T> {
-    remuda: Remuda,
-    lane: String,
-    last: Option<u32>,
-    data: PhantomData<T>,
-}
-
-impl<T> MessagesRequest<T> {
-    /// Starts with the latest `count` messages, from 1 to 10,000. A later visit starts with the latest stored ones.
-    pub fn last(self, count: u32) -> Self {
-        Self { last: Some(count), ..self }
-    }
-}
-
-impl<T: DeserializeOwned + 'static> IntoFuture for MessagesRequest<T> {
-    type Output = Result<Messages<T>, Failure>;
-    type IntoFuture = LocalBoxFuture<'static, Self::Output>;
-
-    fn into_future(self) -> Self::IntoFuture {
-        Box::pin(async move {
-            let Self { remuda, lane, last, .. } = self;
-            if last.is_some_and(|count| !(1..=MAX_LAST_RECORDS).contains(&count)) {
-                return Err(Failure::argument("Pass from 1 to 10,000 to `last`."));
-            }
-            match Conversation::open(&remuda, remuda.lane(&lane), last).await {
-                Ok((list, task)) => Ok(Messages { seen: Cell::new(list.signal.version()), list, _task: Rc::new(task) }),
-                Err(failure) => Err(remuda.cause_of(failure).await),
-            }
-        })
-    }
-}
 
 /// The messages of one lane, with their edits and reactions, and with the user's unsent ones at the end.
 /// It follows the lane until its last clone is dropped.
@@ -73,6 +25,39 @@ pub struct Messages<T> {
 impl<T> Clone for Messages<T> {
     fn clone(&self) -> Self {
         Self { list: Rc::clone(&self.list), _task: Rc::clone(&self._task), seen: self.seen.clone() }
+    }
+}
+
+impl<T: DeserializeOwned + 'static> Messages<T> {
+    pub(super) async fn open(remuda: &Remuda, lane_id: Bytes32, plan: Plan) -> Result<Self, Failure> {
+        match Conversation::open(remuda, lane_id, plan).await {
+            Ok((list, task)) => Ok(Self { seen: Cell::new(list.signal.version()), list, _task: Rc::new(task) }),
+            Err(failure) => Err(remuda.cause_of(failure).await),
+        }
+    }
+
+    /// The message at a position, with its edits and reactions. `None` if it is erased, or if its record is no message.
+    ///
+    /// # Errors
+    /// `misuse/argument`, `client/no-message`, a `verify/…`, or the failure that has ended the connection.
+    /// [`crate::ErrorKind::Offline`] unless it is in this list, or among the 50 latest stored messages.
+    pub async fn get(&self, position: &str) -> Result<Option<Entry<T>>, Failure>
+    where
+        T: Clone,
+    {
+        let Conversation { remuda, lane_id, .. } = &*self.list;
+        remuda.ended().map_or(Ok(()), Err)?;
+        let wanted = record_of(&remuda.lineage(), position)?;
+        let is_wanted = |entry: &Entry<T>| entry.position.as_deref().map(position::of_record) == Some(&wanted);
+        if self.is_caught_up() || remuda.is_offline() {
+            if let Some(entry) = self.list().into_iter().find(is_wanted) {
+                return Ok(Some(entry));
+            }
+        }
+        let single = Self::open(remuda, *lane_id, Plan::around(Around { position: wanted.clone(), count: 0 })).await?;
+        single.list.until_settled().await?;
+        let is_final = single.is_caught_up() || remuda.is_offline();
+        is_final.then(|| single.list().into_iter().find(is_wanted)).ok_or_else(Failure::no_session)
     }
 }
 
@@ -90,7 +75,7 @@ impl<T: DeserializeOwned> Messages<T> {
 
     /// The gaps and the records that are no messages, as far as the list has read.
     pub fn skipped(&self) -> Vec<Skipped> {
-        self.list.messages.list.borrow().skipped.clone()
+        self.list.skipped()
     }
 
     /// Whether the list has the messages and the changes that the provider had when it opened.
@@ -101,7 +86,12 @@ impl<T: DeserializeOwned> Messages<T> {
 
     /// False once the list starts with the oldest retained message.
     pub fn has_earlier(&self) -> bool {
-        self.list.messages.has_earlier.get()
+        self.list.has_earlier()
+    }
+
+    /// True until a list around a position has reached the latest messages. It then shows new and unsent ones.
+    pub fn has_later(&self) -> bool {
+        self.list.has_later()
     }
 
     /// Waits until the list has changed since this clone's last call. Dropping the future loses no change.
@@ -120,6 +110,15 @@ impl<T: DeserializeOwned> Messages<T> {
     /// Otherwise a `verify/…` or a `store/…`.
     pub async fn load_earlier(&self, count: usize) -> Result<usize, Failure> {
         self.list.load_earlier(count).await
+    }
+
+    /// Adds `count` later messages to the end of a list around a position, and returns the number that it found.
+    /// Those are more if it reaches the latest messages.
+    ///
+    /// # Errors
+    /// [`crate::ErrorKind::Offline`], a `verify/…` or a `store/…`.
+    pub async fn load_later(&self, count: usize) -> Result<usize, Failure> {
+        self.list.load_later(count).await
     }
 
     /// Stores a message in the outbox, also offline. The list has it when this returns.

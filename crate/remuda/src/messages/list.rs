@@ -10,6 +10,7 @@ use remuda_wire::record::RecordId;
 use remuda_wire::{Bytes32, Remedy};
 use serde::de::DeserializeOwned;
 
+use super::range::Range;
 use super::unsent::{Change, Content};
 use super::{date_of, position, Lineage, Skip};
 use crate::{Authorship, Failure, ReadItem};
@@ -97,6 +98,7 @@ pub struct List<T> {
     /// The author of the outbox's entries.
     user: Option<String>,
     lineage: Rc<Lineage>,
+    pub range: Range,
     read: VecDeque<Entry<T>>,
     /// Whether the newest item that is not hidden is the last entry. `None` before the first such item.
     ends_with_entry: Option<bool>,
@@ -110,6 +112,8 @@ pub struct List<T> {
     passed: StreamPoint,
     /// The place of the oldest such record.
     pub first_place: Option<StreamPoint>,
+    /// The erasure orders that it has met.
+    pub orders: Vec<Order>,
     pub skipped: Vec<Skipped>,
     /// The failures that the application should hear of.
     pub reports: Vec<Failure>,
@@ -122,11 +126,13 @@ impl<T: DeserializeOwned> List<T> {
             lineage,
             ends_with_entry: None,
             leading_hidden: None,
+            range: Range::default(),
             read: VecDeque::new(),
             authors: BTreeMap::new(),
             own: BTreeMap::new(),
             passed: StreamPoint::START,
             first_place: None,
+            orders: Vec::new(),
             skipped: Vec::new(),
             reports: Vec::new(),
         }
@@ -165,6 +171,10 @@ impl<T: DeserializeOwned> List<T> {
         self.drop_passed();
         if let Some(order) = item.stored.erasure_order() {
             self.erase(&order);
+            self.orders.push(order);
+        }
+        if !self.fits(item, end) {
+            return;
         }
         let before = self.count();
         if !item.is_repeat {
@@ -179,6 +189,31 @@ impl<T: DeserializeOwned> List<T> {
         } else {
             self.note_visible(self.count() > before, end);
         }
+    }
+
+    fn fits(&mut self, item: &ReadItem, end: End) -> bool {
+        let is_bounded = self.range.after.is_some() || self.range.through.is_some();
+        let position = is_bounded.then(|| self.lineage.position_of(item)).flatten();
+        let fit = self.range.fit(position.as_deref(), end);
+        if fit.is_first {
+            self.read.clear();
+            self.authors.clear();
+            self.skipped.clear();
+            (self.ends_with_entry, self.leading_hidden) = (None, None);
+        }
+        fit.is_within
+    }
+
+    /// The retained history has ended before the start of the range.
+    pub fn note_gap(&mut self) {
+        self.reports.extend(report_of(&Skip::Gap));
+        self.skipped.push(Skipped { reason: Skip::Gap, record_id: None, position: None, lane_id: None });
+    }
+
+    /// Whether it has read the record at this position, also if that is no message.
+    pub fn has_record(&self, wanted: &str) -> bool {
+        let positions = self.read.iter().map(|it| &it.position).chain(self.skipped.iter().map(|it| &it.position));
+        positions.flatten().any(|it| position::of_record(it) == wanted)
     }
 
     /// The position of a message ends with that of the last hidden record which directly follows it.
@@ -266,7 +301,7 @@ impl<T: DeserializeOwned> List<T> {
     }
 
     /// Leaves the list as a new reader would have it.
-    fn erase(&mut self, order: &Order) {
+    pub fn erase(&mut self, order: &Order) {
         let is_erased = |id: Option<RecordId>, lane_id: Option<Bytes32>| {
             id.filter(|_| lane_id == Some(order.lane_id)).map(StreamPoint::before).is_some_and(|place| {
                 match &order.target {
@@ -289,7 +324,11 @@ impl<T: DeserializeOwned> List<T> {
         self.read.retain(|it| !is_erased(it.record_id, Some(it.lane_id)));
     }
 
+    /// A list that ends at a position shows no unsent message.
     pub fn apply(&mut self, change: Change<'_>) {
+        if self.range.through.is_some() {
+            return;
+        }
         match change {
             Change::Open((_, entry), Some(content)) => self.list_own(entry, content),
             Change::Open((_, entry), None) if entry.state.is_ended() => self.reports.push(lost_key()),

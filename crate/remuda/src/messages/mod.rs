@@ -25,9 +25,15 @@ mod outbox;
 mod poll;
 #[cfg(feature = "access")]
 pub(crate) mod position;
+#[cfg(feature = "access")]
+mod range;
 pub(crate) mod repeats;
 #[cfg(feature = "access")]
+mod request;
+#[cfg(feature = "access")]
 mod signal;
+#[cfg(feature = "access")]
+mod surroundings;
 #[cfg(all(test, feature = "access"))]
 mod tests;
 #[doc(hidden)]
@@ -40,7 +46,7 @@ use remuda_wire::record::{RecordHeader, RecordKind};
 #[cfg(feature = "access")]
 pub(crate) use self::companions::Companions;
 #[cfg(feature = "access")]
-pub use self::handle::{Messages, MessagesRequest};
+pub use self::handle::Messages;
 #[cfg(feature = "access")]
 pub use self::inbox::{Inbox, InboxRow};
 #[cfg(feature = "access")]
@@ -49,6 +55,8 @@ pub(crate) use self::lineage::Lineage;
 pub use self::list::{Entry, Reaction, Skipped, State};
 #[cfg(feature = "access")]
 pub(crate) use self::outbox::SharedOutbox;
+#[cfg(feature = "access")]
+pub use self::request::MessagesRequest;
 use crate::ReadItem;
 
 /// The reason why a list lacks something that may have been a message.

@@ -10,6 +10,9 @@ use crate::Failure;
 const PREFIX_END: usize = 12;
 const PLACE_END: usize = 44;
 const DIGITS: usize = 52;
+/// A prefix from this one on is a rank. A smaller one starts with a generation.
+const MIN_RANK: &str = "010000000000";
+const GENERATION_END: usize = 4;
 /// The prefix of a copy whose original is unknown.
 pub const UNKNOWN_PREFIX: &str = "000000000000";
 
@@ -41,6 +44,23 @@ pub fn prefix(position: &str) -> &str {
 /// The point after its record, in the stream of its prefix.
 pub fn end(position: &str) -> Option<StreamPoint> {
     point_after(&position[PREFIX_END..PLACE_END])
+}
+
+/// Whether the record at `position` is known to be the one at `mark`, or an earlier one.
+pub fn is_through(position: &str, mark: &str) -> bool {
+    // A copy whose original is unknown can be recognised only by its id.
+    if prefix(position) == UNKNOWN_PREFIX || prefix(mark) == UNKNOWN_PREFIX {
+        return position[PLACE_END..] == mark[PLACE_END..];
+    }
+    if prefix(position) != prefix(mark) {
+        return order(position) < order(mark);
+    }
+    position[..PLACE_END] < mark[..PLACE_END] || position == mark
+}
+
+/// The rank of a position's stream, or else its generation. Two streams of one generation have no order.
+fn order(position: &str) -> &str {
+    &position[..if prefix(position) >= MIN_RANK { PREFIX_END } else { GENERATION_END }]
 }
 
 pub fn no_message() -> Failure {

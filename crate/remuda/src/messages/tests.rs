@@ -9,6 +9,7 @@ use remuda_wire::request::AppendRequest;
 use remuda_wire::{Bytes, Bytes24, Bytes32, Payload, ProviderEpoch, Remedy};
 
 use super::list::{End, List};
+use super::range::Range;
 use super::repeats::{fingerprint, Repeats};
 use super::unsent::{Row, Unsent};
 use super::*;
@@ -213,4 +214,32 @@ fn a_position_covers_the_hidden_records_that_directly_follow_in_either_direction
         chat.read(End::Oldest, earlier.into_iter().rev());
         assert_eq!(chat.positions(), expected, "{split}");
     }
+}
+
+#[test]
+fn a_range_has_the_same_messages_wherever_the_reading_starts() {
+    let lane = || Vec::from([1, 2, 4, 5, 7, 8].map(|id| record(id.into(), id, "ben", &id.to_string())));
+    let ranges = [(2, 7, "ben 4, ben 5, ben 7"), (3, 6, "ben 4, ben 5"), (5, 4, ""), (7, 9, "ben 8")];
+    for (after, through, expected) in ranges {
+        for split in 0..=lane().len() {
+            let (mut chat, mut earlier) = (Chat::new(), lane());
+            let [after, through] = [after, through].map(|id: u8| Some(position_at(id.into(), id)));
+            chat.list.range = Range::new(after, through);
+            let later = earlier.split_off(split);
+            chat.read(End::Oldest, earlier.into_iter().rev());
+            assert_eq!(chat.read(End::Newest, later), expected, "{split}");
+            assert!(chat.list.range.has_start());
+            assert_eq!(chat.outbox(&[row(1, 9, "9", OutboxState::Queued)]), expected);
+        }
+    }
+}
+
+#[test]
+fn positions_of_later_streams_follow_those_of_earlier_ones() {
+    let at = |prefix: &str, sequence| position_at(sequence, 1).replacen("000001010101", prefix, 1);
+    let ascending = [at("0000ffffffff", 9), at("000100000001", 5), at("010000000000", 2), at("010000000001", 1)];
+    for pair in ascending.windows(2) {
+        assert!(position::is_through(&pair[0], &pair[1]) && !position::is_through(&pair[1], &pair[0]));
+    }
+    assert!(!position::is_through(&at("000100000001", 1), &at("000100000002", 9)));
 }

@@ -1,0 +1,135 @@
+//! The choice of the messages with which a list opens.
+
+use std::future::IntoFuture;
+use std::marker::PhantomData;
+
+use futures_util::future::LocalBoxFuture;
+use remuda_wire::range::MAX_LAST_RECORDS;
+use serde::de::DeserializeOwned;
+
+use super::conversation::{Around, Plan};
+use super::follow::NEAR_END;
+use super::range::Range;
+use super::{position, Lineage, Messages};
+use crate::{Failure, Remuda};
+
+/// The number of messages on each side of the position of `around`.
+const AROUND: usize = 25;
+
+impl Remuda {
+    /// Opens a lane as a list of JSON messages. Await the result to start at the oldest retained message.
+    ///
+    /// The list has the same entries as `messages(lane).list()` of the npm package.
+    pub fn messages<T>(&self, lane: &str) -> MessagesRequest<T> {
+        MessagesRequest { remuda: self.clone(), lane: lane.to_owned(), choice: Choice::default(), data: PhantomData }
+    }
+}
+
+/// The result of [`Remuda::messages`]. Awaiting it gives the [`Messages`].
+///
+/// The list then has the stored messages. A device without any first waits for the provider's, unless it is offline.
+/// It fails with `misuse/argument`, a `store/…`, or the failure that ends the subscription.
+#[must_use = "await it to open the list"]
+pub struct MessagesRequest<T> {
+    remuda: Remuda,
+    lane: String,
+    choice: Choice,
+    data: PhantomData<T>,
+}
+
+#[derive(Default)]
+struct Choice {
+    last: Option<u32>,
+    after: Option<String>,
+    through: Option<String>,
+    around: Option<String>,
+}
+
+impl<T> MessagesRequest<T> {
+    /// Starts with the latest `count` messages, from 1 to 10,000. A later visit starts with the latest stored ones.
+    pub fn last(mut self, count: u32) -> Self {
+        self.choice.last = Some(count);
+        self
+    }
+
+    /// Starts after the message at a position, also after a recovery. It has them all once [`Messages::is_caught_up`].
+    ///
+    /// The device downloads the lane from there on. If that message has expired, [`Messages::skipped`] has a gap.
+    pub fn after(mut self, position: &str) -> Self {
+        self.choice.after = Some(position.to_owned());
+        self
+    }
+
+    /// Ends with the message at a position. The list still follows edits, reactions and erasures.
+    pub fn through(mut self, position: &str) -> Self {
+        self.choice.through = Some(position.to_owned());
+        self
+    }
+
+    /// Starts with the message at a position, and 25 on each side. [`Messages::load_later`] continues it.
+    ///
+    /// It fails as [`Messages::get`] does.
+    pub fn around(mut self, position: &str) -> Self {
+        self.choice.around = Some(position.to_owned());
+        self
+    }
+}
+
+impl Choice {
+    fn plan(self, lineage: &Lineage) -> Result<Plan, Failure> {
+        let record = |text: Option<String>| text.map(|text| record_of(lineage, &text)).transpose();
+        let (after, through, around) = (record(self.after)?, record(self.through)?, record(self.around)?);
+        if self.last.is_some_and(|count| !(1..=MAX_LAST_RECORDS).contains(&count)) {
+            return Err(Failure::argument("Pass from 1 to 10,000 to `last`."));
+        }
+        match (around, self.last, after, through) {
+            (Some(position), None, None, None) => Ok(Plan::around(Around { position, count: AROUND })),
+            (Some(_), ..) => Err(Failure::argument("Leave out `last`, `after` and `through` when you call `around`.")),
+            (None, Some(_), Some(_), _) => Err(Failure::argument("Leave out `last` when you call `after`.")),
+            (None, last, after, through) => {
+                let last = last.or(after.as_ref().map(|_| NEAR_END));
+                Ok(Plan { last, range: Range::new(after, through), around: None })
+            }
+        }
+    }
+}
+
+/// The position of a message's own record, in today's form.
+pub fn record_of(lineage: &Lineage, text: &str) -> Result<String, Failure> {
+    Ok(lineage.current_form(position::of_record(position::check(text)?)))
+}
+
+impl<T: DeserializeOwned + 'static> IntoFuture for MessagesRequest<T> {
+    type Output = Result<Messages<T>, Failure>;
+    type IntoFuture = LocalBoxFuture<'static, Self::Output>;
+
+    fn into_future(self) -> Self::IntoFuture {
+        Box::pin(async move {
+            let Self { remuda, lane, choice, .. } = self;
+            let plan = choice.plan(&remuda.lineage())?;
+            Messages::open(&remuda, remuda.lane(&lane), plan).await
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use remuda_wire::Bytes32;
+
+    use super::*;
+
+    #[test]
+    fn a_malformed_position_and_two_starts_are_refused() {
+        let position = || Some("1".repeat(52));
+        let refused = [
+            Choice { after: Some("latest".into()), ..Choice::default() },
+            Choice { through: Some("é".repeat(26)), ..Choice::default() },
+            Choice { last: Some(0), ..Choice::default() },
+            Choice { last: Some(1), after: position(), ..Choice::default() },
+            Choice { around: position(), through: position(), ..Choice::default() },
+        ];
+        for choice in refused {
+            assert_eq!(choice.plan(&Lineage::first(Bytes32::ZERO)).err().unwrap().code, "misuse/argument");
+        }
+    }
+}
