@@ -29,7 +29,7 @@ const SEALED = { payload: null, sealed: "encryption/no-key" };
 function scripted(subscription: object, session: object = {}) {
   const skipped: string[] = [];
   const remuda = { checkLane: String, session, subscribe: () => subscription, port: { call: async () => 0 } };
-  const messages = openMessages(remuda as never, "chat", { onSkip: ({ reason }) => skipped.push(reason) });
+  const messages = await openMessages(remuda as never, "chat", { onSkip: ({ reason }) => skipped.push(reason) });
   return { messages, skipped };
 }
 

@@ -16,7 +16,18 @@ import { withPostgres } from "./postgres.mjs";
 import { checkViteDev, expectNoSecrets } from "./secrets.mjs";
 
 const MODULES = fileURLToPath(new URL("../../node_modules", import.meta.url));
-const NODE_GUIDES = ["messages", "conversations", "modelling", "tenants", "files", "groups", "jobs", "monitoring", "exports", "erasing"];
+const NODE_GUIDES = [
+  "messages",
+  "conversations",
+  "modelling",
+  "tenants",
+  "files",
+  "groups",
+  "jobs",
+  "monitoring",
+  "exports",
+  "erasing",
+];
 
 /** @type {(tarball: string, name: string) => string} */
 export const readPage = (tarball, name) => {

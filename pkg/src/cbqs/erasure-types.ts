@@ -1,4 +1,6 @@
 /** The items of an erasure (`spec/ERASURE.md`). */
+import type { Abortable } from "../common/abort.js";
+import type { Remuda } from "./remuda.js";
 import type { Place } from "./snapshots.js";
 
 /** A record's place, and the digest of the checkpoint or the receipt that proves it. */
@@ -72,3 +74,14 @@ export type ErasureOrderItem = ErasureFields &
     /** The hashes of the erased files. */
     files: readonly string[];
   };
+
+/** @internal The exports of `client/erase.ts` that a lane of messages calls. */
+export interface Eraser {
+  eraseOwn(
+    remuda: Remuda,
+    lane: string,
+    message: { id: string; position: string | null },
+    options: { files?: boolean } & Abortable,
+  ): Promise<Erasure>;
+  eraseOrphans(remuda: Remuda, lane: string): Promise<void>;
+}

@@ -39,8 +39,6 @@ export interface ListPlan<T> {
   lane: string;
   open(listener: ListListener<T>): ListSource<T>;
   openUnsent(): UnsentMessages<T>;
-  /** Decodes items that come from no subscription. */
-  openFilter(onSkip: (skipped: Skipped) => void): (item: Item) => Message<T>[];
   /** The number of latest messages that the list starts with, or zero. */
   last: number;
   /** Earlier messages are added only after this item. */

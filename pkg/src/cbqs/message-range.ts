@@ -48,16 +48,6 @@ export function toPosition(name: string, value: unknown, lineage: Lineage): stri
   return lineage.currentForm?.(recordPosition(value)) ?? recordPosition(value);
 }
 
-export function toAround(
-  options: Partial<Record<"around" | "from" | "after" | "through", unknown>> | undefined,
-  lineage: Lineage,
-): string | undefined {
-  const { around, from, after, through } = options ?? {};
-  if (around === undefined) return undefined;
-  if (from || after || through) refuse("leave out `from`, `after` and `through` when you pass `around`");
-  return toPosition("around", around, lineage);
-}
-
 /** An `after` that is no position is an item number, which the subscription checks. */
 export function toRange(
   { from, after, through }: Record<"from" | "after" | "through", unknown>,

@@ -4,8 +4,8 @@ import { RemudaError } from "../common/error.js";
 import type { ItemIterator } from "../runtime/items.js";
 import { authorError } from "./author-error.js";
 import { parseChange } from "./change.js";
-import { type MessageActions, messageActions } from "./conversation/actions.js";
-import { type ChangesOptions, type MessageChange, readChanges } from "./conversation/change-loop.js";
+import { loadCalls, type MessageActions, messageActions } from "./conversation/actions.js";
+import type { ChangesOptions, MessageChange } from "./conversation/change-loop.js";
 import { type ConversationPlan, LATEST_CHANGES } from "./conversation/conversation.js";
 import type { ErasureOrderItem } from "./erasure-types.js";
 import { type ListedMessages, listMessages } from "./listed-messages.js";
@@ -14,8 +14,8 @@ import { decodeRecord, encodeData } from "./message.js";
 import { MessageFilter } from "./message-filter.js";
 import { readItems, unlessClosed } from "./message-items.js";
 import { prepareLatest } from "./message-latest.js";
-import type { ListListener, ListPlan, ListSource } from "./message-list.js";
-import { NEAR_END, type Reader, readRange, toAround, toRange } from "./message-range.js";
+import { type ListListener, type ListPlan, type ListSource, MessageList } from "./message-list.js";
+import { NEAR_END, type Reader, readRange, toRange } from "./message-range.js";
 import type { HistoryOptions } from "./pager.js";
 import { patiently } from "./patiently.js";
 import { isHole } from "./placed.js";
@@ -71,13 +71,16 @@ export interface Messages<T> extends AsyncIterable<Message<T>>, MessageActions<T
   decode<Source extends Decodable>(record: Source): Message<T, Source> | null;
 }
 
-/** A list around a position starts with this many messages on each side, and follows as many of the latest. */
-const AROUND = 25;
-
-export function openMessages<T>(remuda: Remuda, lane: string, options?: MessagesOptions<T>): Messages<T> {
+export async function openMessages<T>(
+  remuda: Remuda,
+  lane: string,
+  options?: MessagesOptions<T>,
+): Promise<Messages<T>> {
   const { subscription, loadEarlier, [Symbol.asyncIterator]: iterator } = openReader(remuda, lane, options);
   const parse = options?.parse;
-  const isAround = toAround(options, remuda.session) !== undefined;
+  const chat = { remuda, lane, parse };
+  const isAround = options?.around !== undefined;
+  const plan = await planList(remuda, lane, options);
   const refuse = (): never => {
     throw RemudaError.client("client/invalid-argument", "`around` is for `list()`; a loop starts with `after`");
   };
@@ -87,9 +90,11 @@ export function openMessages<T>(remuda: Remuda, lane: string, options?: Messages
     [Symbol.asyncIterator]: isAround ? refuse : iterator,
     append: async (data, { signal, ...record } = {}) =>
       remuda.append({ ...record, lane, payload: encodeData(data, parse) }, signal && { signal }),
-    list: () => listMessages(remuda, conversationPlan(remuda, lane, options)),
-    changes: (given) => readChanges(remuda, lane, parse, given),
-    ...actionsOf(remuda, lane, parse),
+    list: () => listMessages(remuda, plan),
+    async *changes(given) {
+      yield* (await loadCalls()).readChanges(chat, given);
+    },
+    ...messageActions(chat),
     decode(record) {
       const decoded = decodeRecord(record, parse, remuda.session);
       return "reason" in decoded ? null : decoded;
@@ -97,37 +102,35 @@ export function openMessages<T>(remuda: Remuda, lane: string, options?: Messages
   };
 }
 
-export function actionsOf<T>(remuda: Remuda, lane: string, parse: Parse<T> | undefined): MessageActions<T> {
-  const options = { ...(parse && { parse }), onSkip: () => undefined };
-  const planAround = (around: string): ConversationPlan<T> =>
-    conversationPlan(remuda, lane, { ...options, around: around ?? "" }, 0);
-  return messageActions(remuda, lane, parse, planAround);
+export async function planList<T>(
+  remuda: Remuda,
+  lane: string,
+  options: MessagesOptions<T> | undefined,
+): Promise<ConversationPlan<T>> {
+  if (options?.around === undefined) return conversationPlan(remuda, lane, options);
+  return (await loadCalls()).aroundPlan(remuda, lane, options);
 }
 
-/** `count` is the number of messages on each side of `around`. */
 export function conversationPlan<T>(
   remuda: Remuda,
   lane: string,
   options: MessagesOptions<T> | undefined,
-  count = AROUND,
 ): ConversationPlan<T> {
-  const position = toAround(options, remuda.session);
   const onSkip = (): void => undefined;
   return {
-    ...listPlan(remuda, lane, position ? { ...options, from: { last: AROUND } } : options),
-    around: position ? { position, count } : undefined,
+    lane,
     parse: options?.parse,
+    open: (changed, skipped) => new MessageList(remuda, listPlan(remuda, lane, options), changed, skipped),
     planChanges: (companion) => listPlan(remuda, companion, { from: LATEST_CHANGES, parse: parseChange, onSkip }),
   };
 }
 
-function listPlan<T>(remuda: Remuda, lane: string, options: MessagesOptions<T> | undefined): ListPlan<T> {
+export function listPlan<T>(remuda: Remuda, lane: string, options: MessagesOptions<T> | undefined): ListPlan<T> {
   const { parse, from, after, through } = options ?? {};
   return {
     lane,
     open: (listener) => openReader(remuda, lane, options, listener),
     openUnsent: () => new UnsentMessages(remuda, lane, parse),
-    openFilter: (onSkip) => new MessageFilter(remuda.session, parse, onSkip).take,
     last: typeof from === "object" && !after && !through ? (from?.last ?? 0) : 0,
     after: typeof after === "bigint" ? after : 0n,
     startsAtItem: Boolean(after) && !POSITION.test(String(after)),

@@ -5,7 +5,7 @@ import { type Table, UserStore } from "../keys/user-store.js";
 import { Sessions, type UserSession } from "../runtime/sign-out/sessions.js";
 import type { CertificateSource } from "./author-types.js";
 import type { ChainReader } from "./chain-reader.js";
-import type { EraseAnswer, EraseRequest, FileErasure } from "./erasure-types.js";
+import type { EraseAnswer, EraseRequest, Eraser, FileErasure } from "./erasure-types.js";
 import type { WorkerOptions } from "./options.js";
 import type { Lineage } from "./position.js";
 import type { Remuda } from "./remuda.js";
@@ -78,6 +78,8 @@ interface Extensions {
   }) => Promise<{ erasure?: EraseAnswer | undefined; signedInAtMs?: number }>;
   /** Applies the provider's list of orders. It tries until it succeeds or the client ends. */
   applyOrders?: () => Promise<unknown>;
+  /** Loads the code that asks the owner to erase a message. */
+  loadEraser?: () => Promise<Eraser>;
   /** The option of `connect(url)`. */
   keepsUnsentEdits?: boolean;
   /** On a successor stream: the nonce of the copy of the lane that a nonce had before. `isLookup` is set for `laneId`. */
@@ -186,6 +188,10 @@ export class Session {
 
   get askOwner(): Extensions["askOwner"] {
     return this.#extensions.askOwner;
+  }
+
+  get loadEraser(): Extensions["loadEraser"] {
+    return this.#extensions.loadEraser;
   }
 
   get applyOrders(): Extensions["applyOrders"] {

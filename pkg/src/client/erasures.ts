@@ -34,7 +34,7 @@ export function followErasures(remuda: Remuda, hasStoredData: boolean, keepsUnse
   };
   const fetchOrders = async (isClaimed: boolean): Promise<unknown> =>
     session.authority && run((module) => module.fetchOrders(remuda, isClaimed));
-  session.extend({ keepsUnsentEdits, applyOrders: () => fetchOrders(true) });
+  session.extend({ keepsUnsentEdits, applyOrders: () => fetchOrders(true), loadEraser: load });
   const resume = (names: string[]): unknown => names.length > 0 && run((module) => module.resumeErasures(remuda));
   if (hasStoredData && session.askOwner)
     erasureRequestsOf(session.store)

@@ -6,6 +6,7 @@ import { Backoff } from "../common/backoff.js";
 import { RemudaError } from "../common/error.js";
 import { hexToBytes } from "../common/hex.js";
 import { type Limited, limited, REPORTED_ATTEMPT } from "../common/scheduling.js";
+import { eraseLateChanges } from "./erase.js";
 import { forget } from "./forget-lanes.js";
 import { forgetOriginals } from "./forget-originals.js";
 
@@ -84,6 +85,8 @@ async function applyAfter(remuda: Remuda, from: Cursor, store: StoreCursor): Pro
     const orders = await port.call("applyOrders", [bytes, remuda.session.authority as string]);
     const isApplied = await forget(remuda, orders);
     await forgetOriginals(remuda, orders);
+    // This waits for the outbox, and may itself bring new orders.
+    eraseLateChanges(remuda, orders).catch((thrown: unknown) => remuda.ended || remuda.report(thrown));
     passed.add(cursor.last);
     cursor = { ...cursor, last: orders.at(-1)?.id ?? cursor.last, listed: cursor.listed + orders.length };
     if (orders.length < PAGE_ORDERS) {

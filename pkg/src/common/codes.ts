@@ -303,6 +303,7 @@ export type FailureCode =
   | "client/no-proof"
   | "client/no-randomness"
   | "client/no-message"
+  | "client/not-author"
   | "client/no-range-reads"
   | "client/no-recording"
   | "client/no-session"

@@ -35,8 +35,6 @@ const CLIENT_CODES = {
     "The tab with the connection closed before it answered. Check whether the request took effect.",
   ],
   "client/messages-missing": ["surface", "Messages of this lane may have expired or been lost before this client read them. Pass `onSkip` to handle the gap."],
-  "client/no-message": ["surface", "The lane has no record at this position. The position is of another lane or tenant, or its record has expired or was lost in a restore."],
-  "client/not-author": ["fix-request", "Only its author can change this message. Offer the action only for the user's own messages."],
   "client/no-floor": ["fix-request", "There is no gap to accept. Call `acceptGap()` only after `provider/cursor-too-old`."],
   "client/no-recording": ["retry", "The recording has ended, or another tab took over the connection. Call `record()` again."],
   "client/outcome-forgotten": ["surface", "The append's outcome is no longer stored. Look for its `messageId` in the lane."],

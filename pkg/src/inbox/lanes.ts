@@ -9,6 +9,7 @@
  */
 
 import { rightsOf } from "../cbqs/access.js";
+import { noMessage } from "../cbqs/conversation/errors.js";
 import {
   type Asker,
   LanePoll,
@@ -157,7 +158,7 @@ export class InboxLanes<T> implements Asker {
     if (wanted === undefined) return;
     toPosition("position", wanted, session);
     const position = toPosition("position", markPosition(wanted), session);
-    if (placeOfPosition(session, position) === undefined) throw RemudaError.client("client/no-message", `lane ${name}`);
+    if (placeOfPosition(session, position) === undefined) throw noMessage(name);
     if (position <= lane.mark) return;
     lane.mark = position;
     this.#show(lane);

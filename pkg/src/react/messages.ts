@@ -1,9 +1,9 @@
 import { useCallback, useEffect, useMemo, useRef, useSyncExternalStore } from "react";
-import type { MessageActions } from "../cbqs/conversation/actions.js";
+import { type MessageActions, messageActions } from "../cbqs/conversation/actions.js";
 import { Conversation } from "../cbqs/conversation/conversation.js";
 import type { Message, Parse, Skipped } from "../cbqs/message.js";
 import { encodeData } from "../cbqs/message.js";
-import { actionsOf, conversationPlan, type Messages, type MessagesOptions } from "../cbqs/messages.js";
+import { type Messages, type MessagesOptions, planList } from "../cbqs/messages.js";
 import type { Remuda } from "../cbqs/remuda.js";
 import type { OutboxEntry } from "../cbqs/types.js";
 import type { ListedMessage } from "../cbqs/unsent.js";
@@ -48,7 +48,12 @@ export async function notOpen(): Promise<never> {
   throw RemudaError.client("client/closed", "it is not open yet");
 }
 
-const NOT_OPEN: Record<keyof MessageActions<never>, typeof notOpen> = { edit: notOpen, react: notOpen, get: notOpen };
+const NOT_OPEN: Record<keyof MessageActions<never>, typeof notOpen> = {
+  edit: notOpen,
+  react: notOpen,
+  erase: notOpen,
+  get: notOpen,
+};
 
 /**
  * Lists the JSON messages of a lane while the component is mounted. Pass null while the client is not open yet.
@@ -79,7 +84,7 @@ export function useMessages<T = unknown>(
     [remuda, lane, parseLatest],
   );
   const actions = useMemo(
-    () => (remuda ? actionsOf(remuda, lane, parseLatest) : NOT_OPEN),
+    () => (remuda ? messageActions({ remuda, lane, parse: parseLatest }) : NOT_OPEN),
     [remuda, lane, parseLatest],
   );
   return { ...state, ...actions, append };
@@ -130,7 +135,8 @@ class View<T> {
       if (!signal.aborted) this.#show();
     };
     try {
-      const plan = conversationPlan(remuda, this.lane, this.options);
+      const plan = await planList(remuda, this.lane, this.options);
+      if (signal.aborted) return;
       const entries = new Conversation(remuda, plan, () => drawSoon(remuda, show));
       this.#open = { entries, signal, changed };
       signal.addEventListener("abort", () => entries.stop());

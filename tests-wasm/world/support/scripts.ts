@@ -41,7 +41,7 @@ export interface Imports {
   monitor: typeof import("remuda/monitor");
   verify: typeof import("remuda/verify");
   inspect: typeof import("remuda/inspect");
-  erasing: typeof import("../../../pkg/src/conversations/erase.js");
+  erasing: typeof import("../../../pkg/src/client/erase.js");
   Y: typeof import("yjs");
   awareness: typeof import("y-protocols/awareness");
 }
@@ -68,7 +68,7 @@ function application(condition: "node" | "browser"): string {
     const entry = exports[SUBPATHS[name] ?? `./${name}`];
     return [name, join(PACKAGE, (entry[condition] ?? entry).default)];
   });
-  paths.push(["erasing", join(PACKAGE, "dist/conversations/erase.js")]);
+  paths.push(["erasing", join(PACKAGE, "dist/client/erase.js")]);
   const getters = [...paths, ["Y", "yjs"], ["awareness", "y-protocols/awareness"]].map(
     ([name, path]) => `get ${name}() { return require(${JSON.stringify(path)}); }`,
   );

@@ -176,3 +176,55 @@ test("a member without the lane can neither read nor write its changes", async (
   expect(await refusal(say(ben, companion, "x"))).toContain("provider/lane-scope-denied");
   expect(await (await openList(world, ben, companion)).ended).toBe("provider/lane-scope-denied");
 });
+
+test("dismissing an unsent message takes back its edits", async (world) => {
+  const { team, browser } = await startDesk(world);
+  const ada = browser("ada");
+  const remuda = await ada.visit();
+  await say(remuda, "chat", "sent");
+  const adas = await openList(world, remuda, "chat");
+  await adas.caughtUp();
+  ada.device.setOnline(false);
+  await world.eventually(() => expect(remuda.status.connection).toBe("waiting"));
+  const { entry } = await adas.chat.append("draft");
+  await adas.shows(["sent", "draft [unsent]"]);
+  await adas.chat.edit(adas.entries[1], "secret");
+  await adas.chat.edit(adas.entries[0], "kept");
+  await remuda.dismiss(entry);
+
+  ada.device.setOnline(true);
+  await adas.shows(["kept (edited)"]);
+  const ben = await team.join("ben");
+  const stored = await collect(await ben.messages(companionOf(await ben.lane("chat")), { through: "now" }));
+  expect(stored.map(({ data }) => data.edit)).toEqual(["kept"]);
+});
+
+for (const who of ["sends", "meets"]) {
+  test(`a client that ${who} an edit of an erased message has it erased`, async (world) => {
+    const { team, browser } = await startDesk(world);
+    team.rights.ada = { mayErase: true };
+    const [phone, laptop] = [browser("ada"), await team.join("ada")];
+    const [position] = await say(laptop, "chat", "old");
+    const remuda = await phone.visit();
+    const chat = await remuda.messages("chat");
+    const message = await chat.get(position);
+    phone.device.setOnline(false);
+    if (who === "sends") await chat.edit(message, "secret");
+    expect(await (await laptop.messages("chat")).erase(message)).toEqual({ files: [], keptFiles: [] });
+
+    if (who === "sends") {
+      phone.device.setOnline(true);
+      await phone.visit();
+    } else {
+      await (await (await laptop.messages("chat")).edit(message, "secret")).durable;
+      await laptop.close();
+      await (await openList(world, await team.join("ben"), "chat")).caughtUp();
+    }
+    await world.sleep(10_000);
+    const reader = await team.join("cy");
+    const skipped: string[] = [];
+    const options = { through: "now", onSkip: ({ reason }) => skipped.push(reason) };
+    expect(await collect(await reader.messages(companionOf(await reader.lane("chat")), options))).toEqual([]);
+    expect(skipped).toEqual(["erased"]);
+  });
+}

@@ -1,8 +1,8 @@
 /** The last message and the unread count of each lane, with marks that follow the user. */
 import { CLASSES, describeEntry, numbers, say, startDesk } from "../support/desk.js";
-import { refusal } from "../support/team.js";
+import { MemoryState, refusal } from "../support/team.js";
 import { expect, test } from "../support/test.js";
-import type { World } from "../support/world.js";
+import { APP, type World } from "../support/world.js";
 
 const LANES = ["a", "b", "c"];
 
@@ -147,4 +147,32 @@ test("an inbox leaves out a lane until the user may read it, and refuses bad inp
   expect(await refusal(inbox.markRead("z"))).toContain("client/invalid-argument");
   expect(await refusal(inbox.markRead("a", "latest"))).toContain("client/invalid-argument");
   expect(await refusal(inbox.markRead("a", "1".repeat(52)))).toContain("client/no-message");
+});
+
+test("`fetchUnread` can use the marks of an inbox", async (world) => {
+  const [provider, server, node] = [world.provider(), world.process("server"), world.process("node")];
+  const { accessHandler, generateOwnerKeys, streamSet } = server.imports.admin;
+  const streams = streamSet({ node: provider.url, keys: generateOwnerKeys(), state: new MemoryState() });
+  const authorize = ({ headers }) => ({ user: headers.get("authorization").slice(7) });
+  const access = accessHandler({ stream: () => streams.get("acme"), authorize });
+  const unread = streams.unreadHandler({ authorize });
+  server.serve(APP, (request) => (request.url.endsWith("/unread") ? unread(request) : access(request)));
+  const { connect, fetchUnread } = node.imports.remuda;
+  const [ada, ben] = [await connect(APP, { token: "ada" }), await connect(APP, { token: "ben" })];
+  for (const lane of ["a", "b"]) await say(ben, lane, "hello");
+  const states = async (token: string) => {
+    const marks = LANES.map((lane) => ({ tenant: "acme", lane, position: "inbox" }));
+    return (await fetchUnread(`${APP}/unread`, marks, { token })).map(({ isUnread }) => isUnread);
+  };
+  expect([await states("ada"), await states("ben")]).toEqual([
+    [true, true, false],
+    [false, false, false],
+  ]);
+
+  const inbox = watch(world, await node.imports.inbox.inbox(ada, LANES));
+  await inbox.shows(["b hello 1", "a hello 1", "c - 0"]);
+  await inbox.markRead("a");
+  const chat = await ben.messages("a");
+  await (await chat.edit(inbox.rows[1].last, "edited")).durable;
+  expect(await states("ada")).toEqual([false, true, false]);
 });

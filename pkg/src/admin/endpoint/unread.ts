@@ -1,7 +1,14 @@
 /** The server side of `fetchUnread`. It creates no stream, and opens one only for the marks of an inbox. */
 
 import { currentForm, prefixesOf } from "../../access/origin.js";
-import { checkMarks, INBOX_MARK, MAX_BODY_BYTES, MAX_MARKS, type ReadMark, type UnreadState } from "../../access/read-marks.js";
+import {
+  checkMarks,
+  INBOX_MARK,
+  MAX_BODY_BYTES,
+  MAX_MARKS,
+  type ReadMark,
+  type UnreadState,
+} from "../../access/read-marks.js";
 import type { LaneState } from "../../cbqs/conversation/lane-poll.js";
 import { isAfter } from "../../cbqs/position.js";
 import { invalid } from "../../common/arguments.js";

@@ -1,12 +1,13 @@
 /** The body of `Messages.changes`. */
 import { companionOf } from "../../common/companion.js";
 import { type Change, parseChange } from "../change.js";
-import { decodeItem, type Message, type Parse } from "../message.js";
+import { decodeItem, type Message } from "../message.js";
 import type { MessagesOptions } from "../messages.js";
 import { patiently } from "../patiently.js";
 import { placeOf } from "../placed.js";
 import { POSITION, placeOfPosition } from "../position.js";
 import type { Remuda } from "../remuda.js";
+import type { Chat } from "./actions.js";
 import { hasSigner, isAllowed, tryParse } from "./changes.js";
 import { readThrough } from "./stretches.js";
 
@@ -22,9 +23,7 @@ export type MessageChange<T> = Pick<Message<T>, "author" | "createdAt" | "positi
 export type ChangesOptions = Pick<MessagesOptions<unknown>, "after" | "through" | "signal">;
 
 export async function* readChanges<T>(
-  remuda: Remuda,
-  lane: string,
-  parse: Parse<T> | undefined,
+  { remuda, lane, parse }: Chat<T>,
   options: ChangesOptions = {},
 ): AsyncGenerator<MessageChange<T>> {
   const companion = companionOf(await remuda.lane(lane));

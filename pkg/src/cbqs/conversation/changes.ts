@@ -1,5 +1,5 @@
 /** Applies edits and reactions to their messages. `test/vectors/changes.json` holds the crate to the same rules. */
-import type { Change, Target } from "../change.js";
+import type { Change } from "../change.js";
 import type { Parse } from "../message.js";
 import type { ListedMessage, Reaction } from "../unsent.js";
 
@@ -16,10 +16,8 @@ export function isAllowed(change: Pick<ListedChange, "author" | "isOwner" | "dat
   return "edit" in data ? hasSigner(change) && author === data.message.author : author !== null;
 }
 
-const nameOf = ({ id, author }: Target): string => JSON.stringify([id, author]);
-
 export class Changes<T> {
-  /** The changes of each message, in their order. */
+  /** The changes for each message id, in their order. */
   #byMessage = new Map<string, ListedChange[]>();
   /** An entry stays the same object until it has another change. */
   readonly #results = new WeakMap<ListedMessage<T>, { changes: ListedChange[]; result: ListedMessage<T> }>();
@@ -30,11 +28,17 @@ export class Changes<T> {
   set(all: readonly ListedChange[]): void {
     this.#byMessage = new Map();
     for (const change of all.filter(isAllowed)) {
-      const name = nameOf(change.data.message);
-      const changes = this.#byMessage.get(name) ?? [];
+      const { id } = change.data.message;
+      const changes = this.#byMessage.get(id) ?? [];
       changes.push(change);
-      this.#byMessage.set(name, changes);
+      this.#byMessage.set(id, changes);
     }
+  }
+
+  /** The last change for a message id that the lane has. */
+  lastOf(id: string): ListedChange | undefined {
+    const stored = this.#byMessage.get(id)?.filter(({ message }) => message);
+    return stored?.at(-1);
   }
 
   apply(entries: ListedMessage<T>[]): ListedMessage<T>[] {
@@ -42,8 +46,8 @@ export class Changes<T> {
   }
 
   #applyTo(entry: ListedMessage<T>): ListedMessage<T> {
-    const changes = hasSigner(entry) && this.#byMessage.get(nameOf(entry));
-    if (!changes) return entry;
+    const changes = this.#byMessage.get(entry.id)?.filter(({ data }) => data.message.author === entry.author);
+    if (!changes?.length || !hasSigner(entry)) return entry;
     const known = this.#results.get(entry);
     if (known?.changes.length === changes.length && known.changes.every((it, at) => it === changes[at]))
       return known.result;

@@ -10,7 +10,7 @@ import type { Abortable } from "../../common/abort.js";
 import { Backoff } from "../../common/backoff.js";
 import { companionOf } from "../../common/companion.js";
 import type { Change } from "../change.js";
-import type { Skipped } from "../message.js";
+import type { Parse, Skipped } from "../message.js";
 import { type ListPlan, MessageList, unlessOffline } from "../message-list.js";
 import { OwnMessages } from "../own-messages.js";
 import { offlineError } from "../patiently.js";
@@ -19,25 +19,37 @@ import type { OutboxEntry } from "../types.js";
 import type { ListedMessage } from "../unsent.js";
 import { Changes } from "./changes.js";
 import { watchCompanion } from "./companion-watch.js";
-import { Surroundings } from "./surroundings.js";
 
 /** The start of a companion's subscription. */
 export const LATEST_CHANGES = { last: 64 };
 const EARLIER_CHANGES = 256;
 
-export interface ConversationPlan<T> extends ListPlan<T> {
-  /** The position around which the list opens, and the number of messages on each side. */
-  around: { position: string; count: number } | undefined;
-  parse: ((value: unknown) => T) | undefined;
+/** The messages of a lane without their changes: a `MessageList`, or the `Surroundings` of a position. */
+export interface Source<T>
+  extends Pick<
+    MessageList<T>,
+    "shown" | "isCaughtUp" | "hasEarlier" | "hasPassed" | "unreadable" | "entries" | "follow" | "stop" | "loadEarlier"
+  > {
+  readonly hasLater?: boolean;
+  loadLater?(count?: number, options?: Abortable): Promise<number>;
+  trim?(count: number): void;
+}
+
+export interface ConversationPlan<T> {
+  lane: string;
+  parse: Parse<T> | undefined;
+  open(changed: () => void, skipped: Skipped[]): Source<T>;
   planChanges(companion: string): ListPlan<Change>;
 }
 
 export class Conversation<T> {
   readonly skipped: Skipped[] = [];
-  #messages: MessageList<T> | Surroundings<T>;
+  #messages: Source<T>;
   #companion: MessageList<Change> | undefined;
   readonly #changes: Changes<T>;
   #areChangesStale = false;
+  /** The changes of erased messages for which it has asked the endpoint. */
+  readonly #orphans = new WeakSet<object>();
   /** False until the stored changes are read. The list would otherwise show old text for a moment. */
   #isReady = false;
   /** Whether the provider has said if the companion has records. */
@@ -57,11 +69,8 @@ export class Conversation<T> {
     private readonly plan: ConversationPlan<T>,
     private readonly changed: () => void,
   ) {
-    const { around } = plan;
     this.#changes = new Changes(plan.parse);
-    this.#messages = around
-      ? new Surroundings(remuda, plan, around, this.#update, this.skipped)
-      : new MessageList(remuda, plan, this.#update, this.skipped);
+    this.#messages = plan.open(this.#update, this.skipped);
   }
 
   get isCaughtUp(): boolean {
@@ -80,7 +89,7 @@ export class Conversation<T> {
   }
 
   get hasLater(): boolean {
-    return this.#messages instanceof Surroundings && this.#messages.hasLater;
+    return this.#messages.hasLater ?? false;
   }
 
   get unreadable(): readonly OutboxEntry[] {
@@ -96,6 +105,7 @@ export class Conversation<T> {
   entries(): ListedMessage<T>[] {
     if (this.#areChangesStale) this.#changes.set(this.#companion?.entries() ?? []);
     this.#areChangesStale = false;
+    this.#eraseOrphans();
     const entries = this.#messages.entries();
     const from = this.#shownFrom;
     return this.#changes.apply(from ? entries.filter(({ message }) => !message || message.position >= from) : entries);
@@ -138,12 +148,12 @@ export class Conversation<T> {
   }
 
   async loadLater(count?: number, options?: Abortable): Promise<number> {
-    return this.#messages instanceof Surroundings ? this.#messages.loadLater(count, options) : 0;
+    return this.#messages.loadLater?.(count, options) ?? 0;
   }
 
   /** Drops all but the latest messages. A list around a position keeps all. */
   trim(count: number): void {
-    if (this.#messages instanceof MessageList) this.#messages.trim(count);
+    this.#messages.trim?.(count);
   }
 
   /** A provider without range reads has no earlier messages to give. */
@@ -201,6 +211,17 @@ export class Conversation<T> {
     const stored = await remuda.subscribe({ lanes: [companion], from: LATEST_CHANGES }).storedBefore(null, 1);
     if (stored.page.length > 0) open();
     else this.#release();
+  }
+
+  /** A device that was offline can send a change of a message that is erased. Any reader then has that erased too. */
+  #eraseOrphans(): void {
+    for (const { item } of this.skipped) {
+      const orphan = item.kind === "erased" && this.#changes.lastOf(item.messageId);
+      if (!orphan || !this.isCaughtUp || this.#orphans.has(orphan)) continue;
+      this.#orphans.add(orphan);
+      const erasing = this.remuda.session.loadEraser?.().then((it) => it.eraseOrphans(this.remuda, this.plan.lane));
+      erasing?.catch((thrown: unknown) => this.remuda.ended || this.remuda.report(thrown));
+    }
   }
 
   #openCompanion(companion: string, withUnsent: boolean): void {

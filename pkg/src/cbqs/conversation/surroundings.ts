@@ -8,7 +8,8 @@ import { RemudaError } from "../../common/error.js";
 import { jsonObject } from "../../common/http.js";
 import type { PlaceKey } from "../../common/place.js";
 import { limited } from "../../common/scheduling.js";
-import type { Message, Skipped } from "../message.js";
+import type { Message, Parse, Skipped } from "../message.js";
+import { MessageFilter } from "../message-filter.js";
 import { type ListPlan, MessageList } from "../message-list.js";
 import { patiently } from "../patiently.js";
 import { isErasedBy, type PlacedItem, placeOf } from "../placed.js";
@@ -17,9 +18,18 @@ import type { Remuda } from "../remuda.js";
 import { post } from "../store/page-request.js";
 import type { Item, OutboxEntry } from "../types.js";
 import type { ListedMessage, UnsentMessages } from "../unsent.js";
+import type { Source } from "./conversation.js";
+import { noMessage } from "./errors.js";
 import { readThrough } from "./stretches.js";
 
-export class Surroundings<T> {
+export interface Around<T> {
+  position: string;
+  /** The number of messages on each side. */
+  count: number;
+  parse: Parse<T> | undefined;
+}
+
+export class Surroundings<T> implements Source<T> {
   isCaughtUp = false;
   hasEarlier = true;
   /** The messages of the stretches, oldest first. */
@@ -39,12 +49,12 @@ export class Surroundings<T> {
   constructor(
     private readonly remuda: Remuda,
     private readonly plan: ListPlan<T>,
-    private readonly around: { position: string; count: number },
+    private readonly around: Around<T>,
     private readonly changed: () => void,
     skipped: Skipped[],
   ) {
     this.#listed = plan.openUnsent();
-    this.#toMessages = plan.openFilter((entry) => skipped.push(entry));
+    this.#toMessages = new MessageFilter(remuda.session, around.parse, (entry) => skipped.push(entry)).take;
     const open: ListPlan<T>["open"] = (listener) =>
       plan.open({
         ...listener,
@@ -194,8 +204,4 @@ export class Surroundings<T> {
   #decode(records: PlacedItem[]): Message<T>[] {
     return records.flatMap((record) => this.#toMessages({ ...record, item: --this.#number }));
   }
-}
-
-export function noMessage(lane: string): RemudaError {
-  return RemudaError.client("client/no-message", `lane ${lane}`);
 }

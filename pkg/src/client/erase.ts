@@ -8,7 +8,7 @@ import { heldEntries } from "../access/held-appends.js";
 import type { AccessAnswer } from "../access/types.js";
 import { rightsOf } from "../cbqs/access.js";
 import { parseChange } from "../cbqs/change.js";
-import type { EraseAnswer, EraseRequest, Erasure } from "../cbqs/erasure-types.js";
+import type { EraseAnswer, EraseRequest, Erasure, ListedOrder } from "../cbqs/erasure-types.js";
 import { type Parse, parseData } from "../cbqs/message.js";
 import { POSITION } from "../cbqs/position.js";
 import type { Remuda } from "../cbqs/remuda.js";
@@ -16,7 +16,7 @@ import type { OutboxEntry } from "../cbqs/types.js";
 import { type Abortable, abortable } from "../common/abort.js";
 import { invalid, isName, toId } from "../common/arguments.js";
 import { Backoff } from "../common/backoff.js";
-import { companionOf } from "../common/companion.js";
+import { companionOf, isCompanion } from "../common/companion.js";
 import { RemudaError } from "../common/error.js";
 import { hasCode } from "../common/failure.js";
 import { REPORTED_ATTEMPT } from "../common/scheduling.js";
@@ -114,6 +114,25 @@ export function eraseOrphans(remuda: Remuda, lane: string): Promise<void> {
   return result;
 }
 
+/** For orders that the device has just learnt of. It may have sent a change of such a message before that, or will. */
+export async function eraseLateChanges(remuda: Remuda, orders: ListedOrder[]): Promise<void> {
+  const lanes = new Set(orders.flatMap(({ lane, places }) => (places.length > 0 && !isCompanion(lane) ? lane : [])));
+  const written = new Set<string>();
+  if (lanes.size > 0) for await (const { lane } of remuda.outbox()) written.add(lane);
+  for (const lane of [...lanes].filter((it) => written.has(companionOf(it)))) {
+    const changes = async (): Promise<OutboxEntry[]> =>
+      (await entriesIn(remuda, lane)).filter((entry) => entry.lane === companionOf(lane));
+    let own = await changes();
+    for (const backoff = new Backoff(RETRIES, remuda); own.some(isOnItsWay); own = await changes())
+      await backoff.wait();
+    await eraseOrphans(remuda, lane);
+  }
+}
+
+function isOnItsWay({ state }: OutboxEntry): boolean {
+  return state !== "durable" && state !== "failed";
+}
+
 async function carryOut(remuda: Remuda, name: string, row: Row): Promise<Erasure> {
   const table = erasureRequestsOf(remuda.session.store);
   const backlog = { count: 1, blocked: 0 };
@@ -165,13 +184,13 @@ async function withdraw(remuda: Remuda, lane: string, row: Row, store: () => Pro
       row.attached = [...new Set([...row.attached, ...hashes])];
       await store();
     }
-    let isOnItsWay = false;
+    let wasSent = false;
     for (const { entry } of own)
       await remuda.dismiss(entry).catch((thrown: unknown) => {
         if (!hasCode(RemudaError.from(thrown), ["client/already-sent"])) throw thrown;
-        isOnItsWay = true;
+        wasSent = true;
       });
-    if (!isOnItsWay) return mayBeStored;
+    if (!wasSent) return mayBeStored;
     mayBeStored = true;
   }
 }
