@@ -79,7 +79,7 @@ export interface StreamSet {
    */
   messages<T = unknown>(options?: TenantMessagesOptions<T>): TenantMessages<T>;
   /**
-   * A `Request` to `Response` function that answers a page's `fetchUnread`. It opens and creates no stream.
+   * A `Request` to `Response` function that answers a page's `fetchUnread`. It creates no stream.
    * It needs Remuda's provider and its operator token.
    */
   unreadHandler(options: UnreadHandlerOptions): (request: Request) => Promise<Response>;
@@ -256,7 +256,7 @@ export function streamSet(platform: Platform, given: StreamSetOptions): StreamSe
     eraseAuthor: (user, options = {}) => abortable(options, () => eraseAuthor(checkUser(user))),
     changes: (given) => followChanges(new Chain(platform, options), state.directory, migrate, given),
     messages: (given) => followMessages({ ...set, directory: state.directory, ownerOf }, given),
-    unreadHandler: (given) => unreadHandler(new Chain(platform, options), state, given),
+    unreadHandler: (given) => unreadHandler(new Chain(platform, options), state, ownerOf, given),
   };
   return set;
 }
