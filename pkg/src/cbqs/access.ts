@@ -17,7 +17,7 @@ export interface Rights {
   readonly lanes: readonly string[] | "all";
   readonly closeLanes: boolean;
   /** Whether the user may erase their own messages. With the role `admin`, it is any message. */
-  readonly mayErase?: boolean;
+  readonly mayErase?: boolean | undefined;
 }
 
 /** The current rights. It emits `change` after they have changed, in every tab. A renewal with the same rights emits nothing. */

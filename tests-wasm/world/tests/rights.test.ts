@@ -22,7 +22,7 @@ for (const encrypted of [false, true]) {
       team.rights.bob = rights;
       await Promise.all([once(access, "change"), remuda.renew()]);
       const { verbs, laneScope } = await team.server.imports.admin.decodeGrant(remuda.setup.options.grant);
-      expect(changes.at(-1)).toEqual({ user: "bob", role, closeLanes, verbs, lanes: laneScope });
+      expect(changes.at(-1)).toEqual({ user: "bob", role, closeLanes, mayErase: false, verbs, lanes: laneScope });
       expect(access).toMatchObject(changes.at(-1));
     }
     await remuda.renew();
