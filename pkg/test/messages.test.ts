@@ -26,7 +26,7 @@ const record = (item: bigint, more: object = {}) => ({
 const SEALED = { payload: null, sealed: "encryption/no-key" };
 
 /** Messages over a subscription whose answers the test chooses. */
-function scripted(subscription: object, session: object = {}) {
+async function scripted(subscription: object, session: object = {}) {
   const skipped: string[] = [];
   const remuda = { checkLane: String, session, subscribe: () => subscription, port: { call: async () => 0 } };
   const messages = await openMessages(remuda as never, "chat", { onSkip: ({ reason }) => skipped.push(reason) });
@@ -34,7 +34,7 @@ function scripted(subscription: object, session: object = {}) {
 }
 
 test("a gap is reported, and the iteration continues", async () => {
-  const { messages, skipped } = scripted({
+  const { messages, skipped } = await scripted({
     async *[Symbol.asyncIterator]() {
       yield* [{ kind: "gap" }, { kind: "transition" }, record(3n, { record: "lane-closed" }), record(4n, SEALED)];
       yield record(5n);
@@ -60,7 +60,7 @@ test("a record waits for its key from the key stream", async () => {
 
 test("a failed page loses no earlier message", async () => {
   const pages = [[record(2n, SEALED), record(3n)], new Error("false page"), [record(1n)]];
-  const { messages } = scripted({
+  const { messages } = await scripted({
     async loadEarlier() {
       const page = pages.shift();
       if (page instanceof Error) throw page;

@@ -9,8 +9,8 @@ export function useAccess(remuda: Remuda | null): Rights | null {
     if (!remuda) return;
     const access = openAccess(remuda);
     const show = (): void => {
-      const { user, role, verbs, lanes, closeLanes } = access;
-      setShown({ remuda, rights: { user, role, verbs, lanes, closeLanes } });
+      const { user, role, verbs, lanes, closeLanes, mayErase } = access;
+      setShown({ remuda, rights: { user, role, verbs, lanes, closeLanes, mayErase } });
     };
     access.addEventListener("change", show);
     show();
