@@ -10,6 +10,7 @@ import { completenessOf } from "../../documents/coverage.js";
 import { decode, type Entry, PART, UPDATE } from "../../documents/message.js";
 import { isMark, type ProofState, pointOf, UNPROVABLE } from "../../documents/proof-mark.js";
 import { mapParallel, SMALL_REQUESTS } from "../base/each.js";
+import type { Age } from "../owner/edit-ages.js";
 import { indexesOf, type LaneIndex, LaneStore, PARALLEL_DOCUMENTS } from "../records/archive.js";
 import { copiesOf } from "../records/copy-authors.js";
 import type { LaneCopy } from "../records/copy-lanes.js";
@@ -18,6 +19,7 @@ import type { MigrationResult } from "../state/state.js";
 import type { Splitter } from "./copy-parts.js";
 import { type ArchiveCopy, copyRecords, type RecordCopy } from "./copy-records.js";
 import { ensureSnapshot, firstBatch, marksOf, snapshotRecords } from "./copy-snapshot.js";
+import { SnapshotReach } from "./snapshot-reach.js";
 
 /** A lane's retained records, by a replay. */
 interface Retained {
@@ -51,12 +53,20 @@ interface LaneResult {
   unreadable: number;
 }
 
+interface FastCopy extends RecordCopy {
+  splitter: Splitter;
+  /** Reads the ages of the source's edits, and gives the target those of its own. Null in a dry run. */
+  ages: { read(): Promise<Map<string, Age[]>>; inherit(ages: Age[]): Promise<void> } | null;
+}
+
 /** The target may hold part of the copy from an interrupted run. Nothing else may write to either stream. */
-export async function copyFast(copy: RecordCopy & { splitter: Splitter }): Promise<Omit<MigrationResult, "lanes">> {
+export async function copyFast(copy: FastCopy): Promise<Omit<MigrationResult, "lanes">> {
   const [source, target] = [storeClient(copy.source), copy.target && storeClient(copy.target)];
   const { splitter } = copy;
   const lanes = copy.lanes.filter(({ isDeleted }) => !isDeleted);
   const results = new Map<LaneCopy, LaneResult>();
+  const ages = await copy.ages?.read();
+  const reaches = new Map<string, SnapshotReach>();
   let first: Promise<Batch> | undefined;
 
   const copyLane = async (
@@ -82,12 +92,17 @@ export async function copyFast(copy: RecordCopy & { splitter: Splitter }): Promi
     if (target && mark) {
       const start = (): Promise<Batch> => (first ??= firstBatch(target, "all"));
       await ensureSnapshot(new LaneStore(target, lane.to), content, marksOf(snapshot, mark), start);
+      const own = ages?.get(lane.from);
+      if (snapshot && own && !reaches.has(lane.to)) reaches.set(lane.to, new SnapshotReach(snapshot, content, own));
     }
     // The new provider could withhold the snapshot, so content without a retained record becomes records too.
     const base = floor && !after ? await snapshotRecords(content, source.hasAuthors, splitter.partBytes) : [];
     const archived = recordsOf(store, batches);
     const parts = await Promise.all(copiesOf(archived).map((record) => splitter.records(lane.from, record)));
-    for (const record of [...base, ...parts.flat()]) await send({ ...record, lane: lane.to });
+    const places = batches.flatMap((batch) => recordsOf(store, [batch]).map(() => batch.end.place));
+    for (const record of base) await send({ ...record, lane: lane.to }, "");
+    for (const [at, place] of places.entries())
+      for (const record of parts[at] ?? []) await send({ ...record, lane: lane.to }, place);
 
     const isUncovered = (place: PlaceKey): boolean => place.slice(0, 32) > (snapshot?.end.place ?? "");
     const sealed = batches.flatMap(({ end, records }) => records.flatMap(({ payload }) => (payload ? [] : end.place)));
@@ -100,7 +115,7 @@ export async function copyFast(copy: RecordCopy & { splitter: Splitter }): Promi
       unreadable: (earlier?.unreadable ?? 0) + sealed.length,
     });
   };
-  const counts = await copyRecords(copy, lanes, async (archives) => {
+  const counts = await copyRecords({ ...copy, reaches }, lanes, async (archives) => {
     const found = await survey(source, copy.end?.goal ?? (await source.heads({ lanes: [] })).checkpoint);
     const indexes = await indexesOf(
       source,
@@ -116,6 +131,10 @@ export async function copyFast(copy: RecordCopy & { splitter: Splitter }): Promi
       copyOne,
     );
   });
+  if (target) {
+    const move = ([lane, reach]: [string, SnapshotReach]): Promise<Age[]> => reach.move(new LaneStore(target, lane));
+    await copy.ages?.inherit((await mapParallel([...reaches], PARALLEL_DOCUMENTS, move)).flat());
+  }
 
   const all = lanes.map((lane) => ({ lane: lane.to, ...(results.get(lane) as LaneResult) }));
   const documents = all.filter(({ isDocument }) => isDocument).length;

@@ -21,6 +21,7 @@ import { Tally } from "../records/tally.js";
 import type { MigrationResult } from "../state/state.js";
 import type { Splitter } from "./copy-parts.js";
 import { RecordSender } from "./record-sender.js";
+import type { SnapshotReach } from "./snapshot-reach.js";
 
 /** `isLeading` marks every part of a split record but its last. */
 type Readable = (RecordItem | StandardRecordItem) & { payload: Uint8Array; isLeading?: boolean };
@@ -51,6 +52,8 @@ export interface RecordCopy {
   erase(records: { place: PlaceKey; atMs: number }[]): Promise<void>;
   /** Only a fast stream has documents. */
   splitter?: Splitter;
+  /** By the target's lane. */
+  reaches?: Map<string, SnapshotReach>;
   places: PlaceRecorder;
   progress: Progress;
 }
@@ -59,8 +62,8 @@ export interface RecordCopy {
 export interface ArchiveCopy {
   after: PlaceKey;
   floor: PlaceKey;
-  /** Copies a record into a lane of the target, unless an earlier run has done so. */
-  send(record: Copy & { lane: string }): Promise<void>;
+  /** Copies a record into a lane of the target, unless an earlier run has done so. `place` is its original's, if any. */
+  send(record: Copy & { lane: string }, place: PlaceKey): Promise<void>;
 }
 
 type CopyArchives = (stretch: ArchiveCopy) => Promise<void>;
@@ -102,8 +105,9 @@ export async function copyRecords(
   }
   await copy.begin();
   const sender = new RecordSender(target, progress);
-  const sendOriginal = (original: Original): Promise<void> => {
+  const sendOriginal = async (original: Original): Promise<void> => {
     const lane = lanes.get(original.lane) as string;
+    if (copy.reaches?.get(lane)?.startsBatch(placeOf(original))) await sender.endBatch(lane);
     if (original.kind === "erased") {
       const empty = { lane, payload: new Uint8Array(), messageId: original.messageId, signedAtMs: null };
       return sender.send(empty, () => substituteOf(original));
@@ -114,7 +118,8 @@ export async function copyRecords(
     const signature = isUnverified ? { unverified: authorship } : signatureOf(original);
     return sender.send({ lane, payload, expiresAtMs, messageId, ...signature }, () => substituteOf(original));
   };
-  await originals.drain(sendOriginal, copyArchives, async (record) => {
+  await originals.drain(sendOriginal, copyArchives, async (record, place) => {
+    if (copy.reaches?.get(record.lane)?.startsBatch(place)) await sender.endBatch(record.lane);
     await expected.add(record.lane, record.payload);
     if (!(await present.remove(record.lane, record.payload))) await sender.send(record, randomId);
   });
@@ -123,6 +128,7 @@ export async function copyRecords(
   originals = new Originals(originalsOf(copy, lanes, counts));
   const erased: { place: PlaceKey; atMs: number }[] = [];
   for await (const [original, copied] of pairs(originals, target, lanes, { ...copy, hasBegun: true })) {
+    copy.reaches?.get(copied.lane)?.take(original && placeOf(original), copied);
     if (original && !(original.payload && original.isLeading)) places.add(original, copied);
     if (original?.kind === "erased" && copied.payload)
       erased.push({ place: placeOf(copied), atMs: Number(original.erasedAtMs) });

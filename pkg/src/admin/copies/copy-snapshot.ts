@@ -57,7 +57,7 @@ export async function firstBatch(client: StoreClient, lanes: string[] | "all"): 
 /**
  * Makes the lane have a snapshot with `marks`, which may include tables of authors.
  * A lane without a snapshot gets `content` at the stream's `first` batch.
- * The snapshot never moves forward, because the records in a snapshot lose their authors.
+ * It does not move the snapshot forward, because the records in a snapshot lose their authors.
  */
 export async function ensureSnapshot(
   target: LaneStore,

@@ -6,6 +6,7 @@ import { RemudaError } from "../../common/error.js";
 import { recordBudget } from "../base/config.js";
 import { revoke } from "../members/revocation.js";
 import { recallDeletions } from "../owner/deleted-documents.js";
+import { inheritAges, readAges } from "../owner/edit-ages.js";
 import { eraseAt } from "../owner/erasure-orders.js";
 import { provenPlaces } from "../owner/removal-place.js";
 import { copyLanes, finishLanes } from "../records/copy-lanes.js";
@@ -118,7 +119,11 @@ async function copyContent(from: Side, to: Side | null, progress: Progress, purp
     return { ...counts, proven: counts.records, ...(await copyGroups(from, to, { lanes, runs: places.runs })) };
   };
   const splitter = new Splitter(storeClient(source), stream.config.maxMessageBytes, config.maxMessageBytes);
-  const counts = await (deliveryClass === "fast" ? copyFast({ ...copy, splitter }) : copyStandard());
+  const ages = to && {
+    read: () => readAges(from.admin.owner),
+    inherit: inheritAges.bind(null, to.admin.owner),
+  };
+  const counts = await (deliveryClass === "fast" ? copyFast({ ...copy, splitter, ages }) : copyStandard());
   return {
     result: { ...counts, lanes: target ? await finishLanes(target, lanes) : {} },
     places: places.finish(purpose === "recovery"),

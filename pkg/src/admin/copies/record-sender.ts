@@ -4,10 +4,12 @@
  */
 import type { Port } from "../../cbqs/port.js";
 import type { Remuda } from "../../cbqs/remuda.js";
+import { storeClient } from "../../cbqs/store/client.js";
 import type { AppendRecord } from "../../cbqs/types.js";
 import { RemudaError } from "../../common/error.js";
 import { hasCode } from "../../common/failure.js";
 import { randomId } from "../../common/hex.js";
+import { type PlaceKey, placeKey } from "../../common/place.js";
 import { limited } from "../../common/scheduling.js";
 import { adminError } from "../base/error.js";
 import { whenOpen } from "../provider/session.js";
@@ -17,6 +19,7 @@ const MAX_IN_FLIGHT = 96;
 /** Bounds the memory, and what a refusal makes the copy upload again. */
 const MAX_BYTES_IN_FLIGHT = 4 << 20;
 const RETRY_MS = 250;
+const BATCH_POLL_MS = 25;
 /** A record is dated by the millisecond. */
 const NEW_DATE_MS = 2;
 
@@ -50,6 +53,10 @@ export class RecordSender {
   readonly #inTurn = limited(1);
   readonly #queued: Queued[] = [];
   readonly #sent: Sent[] = [];
+  /** The last accepted record of each lane. */
+  readonly #accepted = new Map<string | undefined, PlaceKey>();
+  /** The end of the last batch that the provider has shown. */
+  #head: PlaceKey = "";
   #sentBytes = 0;
   #serial = 0n;
   /** It halves with each refusal, and grows by one with each acceptance. */
@@ -87,6 +94,19 @@ export class RecordSender {
     return this.#run(() => this.#drain());
   }
 
+  /** Resolves once the lane's next record will be in another batch than its earlier ones. */
+  endBatch(lane: string): Promise<void> {
+    return this.#run(async () => {
+      if (this.#sent.some(({ record }) => record.lane === lane)) await this.#drain();
+      const last = this.#accepted.get(lane) ?? "";
+      while (this.#head < last) {
+        if (this.#isInterrupted) await this.#interrupt();
+        this.#head = (await storeClient(this.target).heads({ lanes: [] })).checkpoint?.place ?? "";
+        if (this.#head < last) await this.target.wait(BATCH_POLL_MS);
+      }
+    });
+  }
+
   /** Nothing is sent after a failure, because it could leave a hole. */
   #run(task: () => Promise<void>): Promise<void> {
     return this.#inTurn(async () => {
@@ -119,7 +139,11 @@ export class RecordSender {
     const after = isFollower ? this.#serial : 0n;
     this.#serial += 1n;
     const answer = this.#port.call("send", [{ ...record, series: { serial: this.#serial, after } }]);
-    this.#sent.push({ record, substitute, isFollower, refusal: answer.then(() => null, RemudaError.from) });
+    const refusal = answer.then(({ brokerEpoch, sequence }) => {
+      this.#accepted.set(record.lane, placeKey(brokerEpoch, sequence));
+      return null;
+    }, RemudaError.from);
+    this.#sent.push({ record, substitute, isFollower, refusal });
     this.#sentBytes += record.payload.length;
   }
 

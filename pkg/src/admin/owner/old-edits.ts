@@ -6,11 +6,11 @@ import { storeClient } from "../../cbqs/store/client.js";
 import type { Batch, PlaceKey } from "../../cbqs/store/types.js";
 import { jsonObject } from "../../common/http.js";
 import { earlier, placeKey } from "../../common/place.js";
-import { isTable } from "../../documents/author-table.js";
 import { pack } from "../../documents/content.js";
-import { costOf } from "../../documents/cost.js";
-import { decode, type Entry, PART, UPDATE } from "../../documents/message.js";
+import { decode, PART, UPDATE } from "../../documents/message.js";
+import { Meter } from "../../documents/meter.js";
 import { isMark, markEntries, placeOf, pointOf, readMarks } from "../../documents/proof-mark.js";
+import { chunks } from "../base/each.js";
 import { adminError } from "../base/error.js";
 import { LaneStore, type Snapshot } from "../records/archive.js";
 import { recordsBeside } from "../records/lacked-edits.js";
@@ -28,7 +28,20 @@ export interface Edits {
 interface Due {
   lane: string;
   through: PlaceKey;
+  /** The last batch that the owner has read. */
+  checked: PlaceKey;
   statement: string | null;
+}
+
+const STATEMENTS_PER_REQUEST = 512;
+/** The largest snapshot has this many parts of 64 bytes. */
+const MAX_PARTS = 1 << 20;
+
+/** The first lanes that wait for statements. */
+export async function listDue(request: StoreRequests): Promise<Due[]> {
+  const lanes = jsonObject(await request("summary/hideable", ""))?.lanes;
+  if (!Array.isArray(lanes)) throw adminError("admin/unreachable", "it did not list the documents with old edits");
+  return lanes;
 }
 
 /** Answers for the lanes that wait, until it has read `maxBatches`. Each lane counts as 256 of them. */
@@ -36,48 +49,58 @@ export async function hideOldEdits(owner: Owner, request: StoreRequests, maxBatc
   await owner.withClient(async (remuda) => {
     const answered = new Set<string>();
     for (let left = maxBatches; left > 0; ) {
-      const lanes = jsonObject(await request("summary/hideable", ""))?.lanes;
-      if (!Array.isArray(lanes)) throw adminError("admin/unreachable", "it did not list the documents with old edits");
       // A provider that repeats a question must not keep the owner busy.
-      const open = (lanes as Due[]).filter((due) => !answered.has(JSON.stringify(due)));
+      const open = (await listDue(request)).filter((due) => !answered.has(JSON.stringify(due)));
       if (open.length === 0) return;
       for (const due of open) {
         if (left <= 0) return;
         answered.add(JSON.stringify(due));
-        const { read, ...answer } = await answerFor(owner, new LaneStore(storeClient(remuda), due.lane), due);
-        await request("summary/hide", JSON.stringify({ lane: due.lane, ...answer }));
-        left -= Math.max(read, 256);
+        const answer = await answerFor(owner, new LaneStore(storeClient(remuda), due.lane), due);
+        await send(request, due.lane, answer);
+        left -= Math.max(answer.read, 256);
       }
     }
   });
 }
 
 interface Answer {
-  statement?: string | undefined;
+  statements: string[];
+  /** The statements cover the edits through this batch. */
+  checked: PlaceKey;
   /** The owner will state no more through this place. Empty while it has more to read. */
   settled: PlaceKey;
   read: number;
 }
 
-/** Extends the last statement by at most one page of the lane's history. */
+async function send(request: StoreRequests, lane: string, { statements, checked, settled }: Answer): Promise<void> {
+  const parts = chunks(statements, STATEMENTS_PER_REQUEST);
+  const last = parts.pop() ?? [];
+  for (const part of parts)
+    await request("summary/hide", JSON.stringify({ lane, statements: part, checked: "", settled: "" }));
+  await request("summary/hide", JSON.stringify({ lane, statements: last, checked, settled }));
+}
+
+/** Reads at most one page of the lane's history. */
 async function answerFor(owner: Owner, store: LaneStore, due: Due): Promise<Answer> {
-  const index = await store.index();
-  const snapshot = await store.snapshot(index);
-  if (!snapshot) return { settled: due.through, read: 0 };
+  const nothing = { statements: [], checked: "", settled: due.through, read: 0 };
+  const snapshot = await store.snapshot(await store.index());
+  if (!snapshot) return nothing;
   const known = due.statement === null ? undefined : await owner.statedEdits(store.lane, due.statement);
-  const page = await store.client.history(store.lane, known ? placeBefore(known.last) : "");
+  const page = await store.pageFrom(due.checked);
   const batches = page.batches.filter(({ end }) => end.place <= earlier(due.through, snapshot.end.place));
   const read = batches.length;
-  const isFromStart = !known && !page.expired;
+  const isFromStart = !due.checked && !page.expired;
   const proven = await withoutHoles(store, batches, isFromStart);
-  const hidden = hideable(store, snapshot, proven);
-  const [start, end] = [hidden[0], hidden.at(-1)];
-  if (!start || !end || end.end.place <= (known?.last ?? "")) return { settled: due.through, read };
+  const covered = coveredBy(snapshot, store, proven);
+  const [start, end] = [covered[0], covered.at(-1)];
+  if (!start || !end || end.end.place <= due.checked) return { ...nothing, read };
   await advanceMark(store, snapshot, isFromStart ? "" : start.end.place, end);
-  const first = known?.last === start.end.place ? known.first : placeKey(start.end.brokerEpoch, start.firstSequence);
-  const edits: Edits = { first, last: end.end.place };
-  const [statement] = await owner.signOrders([{ lane: store.lane, atMs: Date.now(), edits }]);
-  return { statement, settled: edits.last < due.through ? "" : due.through, read };
+  const isContinued = start.end.place === due.checked && known?.last === due.checked;
+  const unchecked = covered.filter(({ end }) => end.place > due.checked);
+  const runs = runsOfEdits(unchecked, isContinued ? known : undefined);
+  const statements = await owner.signOrders(runs.map((edits) => ({ lane: store.lane, atMs: Date.now(), edits })));
+  const checked = end.end.place;
+  return { statements, checked, settled: checked < due.through ? "" : due.through, read };
 }
 
 /** The first batches, as far as the summary shows that the provider has left none out. */
@@ -90,25 +113,45 @@ async function withoutHoles({ client, lane }: LaneStore, batches: Batch[], isFro
   return takeWhile(batches, ({ end }, index) => pointOf(end) === listed[index]);
 }
 
-/** The first batches that have only edits, and that a reader of the snapshot does not need. */
-function hideable(store: LaneStore, snapshot: Snapshot, batches: Batch[]): Batch[] {
-  const edits = takeWhile(batches, (batch) => recordsOf(store, [batch]).every(isEdit));
-  const needed = new Set(
-    recordsBeside(snapshot, store, edits)
-      .filter((it) => !isTableRecord(it))
-      .map(([, , record]) => record),
-  );
-  return takeWhile(edits, ({ records }) => !records.some((record) => needed.has(record)));
+/** The first batches whose edits a reader of the snapshot does not need. */
+function coveredBy(snapshot: Snapshot, store: LaneStore, batches: Batch[]): Batch[] {
+  // This throws for a record that may become readable.
+  recordsOf(store, batches);
+  const lacked = recordsBeside(snapshot, store, batches).filter(([payload]) => isEdit(payload));
+  const needed = new Set(lacked.map(([, , record]) => record));
+  return takeWhile(batches, ({ records }) => !records.some((record) => needed.has(record)));
 }
 
-function isEdit(entry: Entry): boolean {
-  const message = decode(entry[0]);
-  if (message?.kind === UPDATE) return costOf(message.bytes).verdict !== "malformed";
-  return message?.kind === PART || isTableRecord(entry);
+/** Each record that is no edit ends a run. `previous` is the run that ends just before the batches. */
+function runsOfEdits(batches: Batch[], previous: Edits | undefined): Edits[] {
+  let open = previous && { ...previous };
+  const runs = open ? [open] : [];
+  for (const { records, end } of batches) {
+    for (const { payload, sequence } of records) {
+      const place = placeKey(end.brokerEpoch, sequence);
+      if (!payload || !isEdit(payload)) open = undefined;
+      else if (open) open.last = place;
+      else {
+        open = { first: place, last: place };
+        runs.push(open);
+      }
+    }
+    if (open) open.last = end.place;
+  }
+  return runs;
 }
 
-/** A copy appends the table of a document's authors. */
-const isTableRecord = ([payload]: Entry): boolean => isTable([payload, 0]);
+/** A message may start with the same byte as an edit, so the whole record must have an edit's form. */
+function isEdit(payload: Uint8Array): boolean {
+  const message = decode(payload);
+  if (message?.kind === PART) {
+    const [, index = 0, count = 0] = message.numbers;
+    return count > 1 && count <= MAX_PARTS && index < count;
+  }
+  if (message?.kind !== UPDATE) return false;
+  let ranges = 0;
+  return new Meter().scan(message.bytes, () => ranges++) && ranges > 0;
+}
 
 /**
  * A reader proves a snapshot from its mark on, and needs the edits for that. The owner has compared those after `from`
@@ -121,11 +164,6 @@ async function advanceMark(store: LaneStore, snapshot: Snapshot, from: PlaceKey,
   const unproven = end.place < snapshot.end.place ? { after: end } : null;
   const entries = [...snapshot.entries.filter((entry) => !isMark(entry)), ...markEntries({ ...mark, unproven })];
   await store.publishCopy(pack(entries), snapshot.end);
-}
-
-function placeBefore(place: PlaceKey): PlaceKey {
-  const number = BigInt(`0x${place}`);
-  return number === 0n ? "" : (number - 1n).toString(16).padStart(32, "0");
 }
 
 function takeWhile<T>(items: T[], holds: (item: T, index: number) => boolean): T[] {

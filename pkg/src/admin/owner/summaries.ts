@@ -40,6 +40,11 @@ export class Summaries {
     return this.#stream !== undefined;
   }
 
+  /** Only Remuda's provider stores summaries, and only an owner with a root signs them. */
+  async isPossible(): Promise<boolean> {
+    return !this.owner.chain.isIndependent && (await this.owner.authorityOption()).authority !== undefined;
+  }
+
   /** Takes the next few steps. It never rejects, because readers can do without a summary. `stream` spares a read. */
   async update(stream?: StreamRecord): Promise<void> {
     if (Math.abs(Date.now() - this.#askedAtMs) >= PAUSE_MS) {
@@ -74,8 +79,7 @@ export class Summaries {
   /** Extends the summary until few batches follow it, and then has old edits hidden. Each ends after `maxBatches`. */
   async extend(stream: StreamRecord, maxBatches = Infinity): Promise<void> {
     const { owner } = this;
-    if (stream.deliveryClass !== "fast" || isClosed(stream) || owner.chain.isIndependent) return;
-    if (!(await owner.authorityOption()).authority) return;
+    if (stream.deliveryClass !== "fast" || isClosed(stream) || !(await this.isPossible())) return;
     const request = await storeRequests(owner, null, stream);
     for (let left = maxBatches; left > 0; left -= BATCHES_PER_STEP) {
       const state = await owner.state.load();

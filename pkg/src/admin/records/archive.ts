@@ -90,6 +90,12 @@ export class LaneStore {
     }
   }
 
+  /** One page of the batches that end at `place` or later. */
+  pageFrom(place: PlaceKey): Promise<HistoryPage> {
+    const number = BigInt(`0x0${place}`);
+    return this.client.history(this.lane, number === 0n ? "" : (number - 1n).toString(16).padStart(32, "0"));
+  }
+
   /** The batches that the index lists between two places. Nothing proves that it lists them all. */
   async batches(index: LaneIndex, after: PlaceKey, through: PlaceKey = NEVER): Promise<HistoryPage> {
     const found: Batch[] = [];

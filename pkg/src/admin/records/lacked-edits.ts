@@ -1,5 +1,5 @@
 /** Finds the records of a document that its snapshot does not replace. */
-import type { Batch } from "../../cbqs/store/types.js";
+import type { Batch, PlaceKey } from "../../cbqs/store/types.js";
 import { earlier } from "../../common/place.js";
 import { updatesOf } from "../../documents/content.js";
 import { IdSet } from "../../documents/id-set.js";
@@ -13,11 +13,15 @@ import { recordsOf } from "./read-lane.js";
  * Its unproven part may lack edits that the index hid, and a migration puts it before edits that it already has.
  */
 export function recordsBeside(snapshot: Snapshot, source: LaneStore, batches: Batch[]): Entry[] {
-  const { unproven } = readMarks(snapshot.entries);
-  const { place } = snapshot.end;
-  const provenPlace = unproven ? earlier(place, unproven.after?.place ?? "") : place;
+  const provenPlace = provenThrough(snapshot);
   const others = batches.filter(({ end }) => end.place > provenPlace);
   return lackedBy(snapshot.entries, recordsOf(source, others));
+}
+
+/** The end of a snapshot's proven part. */
+export function provenThrough({ entries, end }: Snapshot): PlaceKey {
+  const { unproven } = readMarks(entries);
+  return unproven ? earlier(end.place, unproven.after?.place ?? "") : end.place;
 }
 
 /** Those of `records` that add to a snapshot. The snapshot may have the first parts of an update. */

@@ -41,6 +41,7 @@ export interface BatchRecord
   extends Pick<RecordFields, "lane" | "messageId" | "payload" | "sealed" | "author" | "authorship"> {
   /** @internal */
   signer?: RecordFields["signer"];
+  sequence: bigint;
   generation: bigint;
   /** Why the payload is withheld although it was decrypted. */
   problem?: AuthorCode;
