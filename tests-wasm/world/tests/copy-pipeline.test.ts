@@ -173,3 +173,22 @@ test("a copy waits out the pauses of a rate limit", async (world) => {
   expect((await migrate()).groups.count).toBe(6);
   expect(requests).toBeGreaterThan(12);
 });
+
+test("a copy downloads its source's records once", async (world) => {
+  const team = await startTeam(world, { ...DEFAULTS, config: { retentionMs: Infinity, fastBatchMaxRecords: 1 } });
+  const alice = await team.join("alice");
+  await team.open(alice, "page", { presence: false }).type("text").whenArchived();
+  await Promise.all(range(50).map(() => alice.send({ lane: "chat", payload: world.random.bytes(10_000) })));
+  await alice.close();
+  const [{ streamId }, migrate] = [team.admin, await migration(team, DEFAULTS)];
+  let bytes = 0;
+  world.network.wrap(team.provider.url, (server) => ({
+    async fetch(request, from) {
+      const response = await server.fetch(request, from);
+      if (request.url.includes(streamId)) bytes += (await response.clone().arrayBuffer()).byteLength;
+      return response;
+    },
+  }));
+  await migrate();
+  expect(Math.floor(bytes / 500_000)).toBe(1);
+});

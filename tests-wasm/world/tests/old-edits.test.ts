@@ -266,6 +266,21 @@ for (const [name, kind] of Object.entries({ default: DEFAULTS, plain: { config: 
     expect(await readOn(team.device("ben"))).toEqual(["proven", "Runbook. "]);
   });
 
+test("an edit in parts stays hidden in a copy that splits it again", async (world) => {
+  const team = await start(world);
+  const alice = await team.join("alice");
+  const page = team.open(alice, "runbook", { presence: false });
+  await page.whenSynced;
+  await page.type(SECRET.repeat(10_000)).whenDurable();
+  page.doc.getText().delete(0, page.text.length);
+  await page.type("Runbook. ").whenArchived();
+  await alice.close();
+  await world.skip(WEEK_MS + 60_000);
+  await migrate(team, { ...DEFAULTS, config: { ...DEFAULTS.config, maxMessageBytes: 8_192 } });
+  expect(await secretsFor(world, team, "viewer")).toBe(0);
+  expect(await readOn(team.device("ben"))).toEqual(["proven", "Runbook. "]);
+});
+
 test("a copy admits nobody before its old edits are hidden", async (world) => {
   const team = await start(world);
   await leak(team);

@@ -259,3 +259,20 @@ test("a copy passes an unreadable record and an overdue one, and outlasts a cras
   expect(await crash).toBe(team.provider);
   expect(await order(await team.join("bob"))).toEqual(before);
 });
+
+test("the copy of a document with an unreadable record is not proven", async (world) => {
+  const team = await startTeam(world, { encrypted: true });
+  const alice = await team.join("alice");
+  await team.open(alice, "page", { presence: false }).type("text").whenArchived();
+  await put(alice, "a message");
+  const { document } = await team.node.imports.yjs.lanesOf(alice, "page");
+  const { context, streamId, grant, key: signer, endpoints: endpoint, dataKeys: keys } = alice.setup.options;
+  const dataKeys = keys.map(({ generation }) => ({ generation, key: world.random.bytes(32) }));
+  const kind = { node: team.provider.url, allowLoopback: true };
+  const other = await team.node.imports.remuda.connect({ ...kind, context, streamId, grant, signer, endpoint, dataKeys });
+  await put(other, "wrong key", document);
+  const result = await recover(team);
+  expect(result).toMatchObject({ records: 2, proven: 1, unreadable: 1, completeness: "expired" });
+  expect(result.incomplete).toEqual([result.lanes[document]]);
+  expect(await team.open(await team.join("bob"), "page", { presence: false }).whenProven()).toBe("expired");
+});

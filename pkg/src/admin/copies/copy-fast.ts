@@ -3,15 +3,14 @@
  * A lane's snapshot and archive add the content that has outlived the stream's retention.
  */
 
-import { type StoreClient, storeClient } from "../../cbqs/store/client.js";
-import type { Replayed } from "../../cbqs/store/replay.js";
-import type { Batch, PlaceKey, Point } from "../../cbqs/store/types.js";
+import { storeClient } from "../../cbqs/store/client.js";
+import type { Batch, PlaceKey } from "../../cbqs/store/types.js";
 import { completenessOf } from "../../documents/coverage.js";
-import { decode, type Entry, PART, UPDATE } from "../../documents/message.js";
+import { type Entry, PART } from "../../documents/message.js";
 import { isMark, type ProofState, pointOf, UNPROVABLE } from "../../documents/proof-mark.js";
 import { mapParallel, SMALL_REQUESTS } from "../base/each.js";
 import type { Age } from "../owner/edit-ages.js";
-import { indexesOf, type LaneIndex, LaneStore, PARALLEL_DOCUMENTS } from "../records/archive.js";
+import { indexesOf, type LaneIndex, LaneStore, PARALLEL_DOCUMENTS, type Snapshot } from "../records/archive.js";
 import { copiesOf } from "../records/copy-authors.js";
 import type { LaneCopy } from "../records/copy-lanes.js";
 import { type Goal, judgeLane, recordsOf, requireBefore } from "../records/read-lane.js";
@@ -20,19 +19,13 @@ import type { Splitter } from "./copy-parts.js";
 import { type ArchiveCopy, copyRecords, type RecordCopy } from "./copy-records.js";
 import { ensureSnapshot, firstBatch, marksOf, snapshotRecords } from "./copy-snapshot.js";
 import { SnapshotReach } from "./snapshot-reach.js";
+import { type Survey, surveyOutline, surveyRecords } from "./survey.js";
 
-/** A lane's retained records, by a replay. */
-interface Retained {
-  count: number;
-  unreadable: Point[];
-  /** Whether each could be an edit of a document. */
-  hasOnlyEdits: boolean;
-}
-
-interface Survey {
+/** The source, for one stretch of archives. */
+interface Surveyed {
   goal: Goal | null;
-  replayed: Replayed;
-  lanes: Map<string, Retained>;
+  /** The evidence for a lane with this snapshot. */
+  surveyFor(snapshot: Snapshot | null): Promise<Survey>;
   /** The lanes that the provider archives although they have no snapshot. */
   registered: Set<string>;
 }
@@ -48,6 +41,7 @@ interface LaneResult {
   hasGap: boolean;
   /** Null for a lane that is no document. */
   mark: ProofState | null;
+  /** The records from its snapshot and its archive. */
   records: number;
   /** The archived records that no key decrypts. */
   unreadable: number;
@@ -71,16 +65,16 @@ export async function copyFast(copy: FastCopy): Promise<Omit<MigrationResult, "l
 
   const copyLane = async (
     { lane, index }: Indexed,
-    survey: Survey,
+    { goal, surveyFor, registered }: Surveyed,
     { after, floor, send }: ArchiveCopy,
   ): Promise<void> => {
-    const { goal, replayed } = survey;
-    const { count, unreadable, hasOnlyEdits } = survey.lanes.get(lane.from) ?? { ...NONE, hasOnlyEdits: false };
     const store = new LaneStore(source, lane.from);
     const snapshot = await store.snapshot(index);
     if (target) requireBefore(store, snapshot, goal);
+    const { replayed, lanes: retained } = await surveyFor(snapshot);
+    const { unreadable, hasOnlyEdits } = retained.get(lane.from) ?? { unreadable: [], hasOnlyEdits: false };
     const { batches, expired } = await store.batches(index, after, floor);
-    const isStored = Boolean(snapshot || index.snapshot) || batches.length > 0 || survey.registered.has(lane.from);
+    const isStored = Boolean(snapshot || index.snapshot) || batches.length > 0 || registered.has(lane.from);
     // A provider may deny that it has a snapshot. The copy of such a document must still say that it is not proven.
     const isDocument = isStored || (replayed.floor !== "" && !lane.isNamed && hasOnlyEdits);
     const mark = isDocument ? await judgeLane(store, { goal, snapshot, replayed, unreadable }) : null;
@@ -111,16 +105,25 @@ export async function copyFast(copy: FastCopy): Promise<Omit<MigrationResult, "l
       isDocument,
       hasGap: Boolean(earlier?.hasGap) || [expired, ...sealed, ...unreadable].some(isUncovered),
       mark,
-      records: (earlier?.records ?? count) + base.length + archived.length,
+      records: (earlier?.records ?? 0) + base.length + archived.length,
       unreadable: (earlier?.unreadable ?? 0) + sealed.length,
     });
   };
-  const counts = await copyRecords({ ...copy, reaches }, lanes, async (archives) => {
-    const found = await survey(source, copy.end?.goal ?? (await source.heads({ lanes: [] })).checkpoint);
+  const copyArchives = async (archives: ArchiveCopy, needsRecords = archives.floor !== ""): Promise<void> => {
+    const goal = copy.end?.goal ?? (await source.heads({ lanes: [] })).checkpoint;
     const indexes = await indexesOf(
       source,
       lanes.map(({ from }) => from),
     );
+    const places = indexes.flatMap(({ snapshot }) => snapshot || []);
+    const outlined = goal && !needsRecords ? await surveyOutline(source, goal, places) : null;
+    let replay: Promise<Survey> | undefined;
+    const surveyFor = async (snapshot: Snapshot | null): Promise<Survey> => {
+      if (outlined && (!snapshot || outlined.ends.has(pointOf(snapshot.end)))) return outlined;
+      replay ??= surveyRecords(source, goal);
+      return replay;
+    };
+    const found = { goal, surveyFor, registered: new Set((await source.dueLanes()).lanes.map(({ lane }) => lane)) };
     const indexed = lanes.map((lane, at) => ({ lane, index: indexes[at] as LaneIndex }));
     const isLarge = ({ index }: Indexed): boolean => Boolean(index.snapshot || archives.floor);
     const copyOne = (one: Indexed): Promise<void> => copyLane(one, found, archives);
@@ -130,13 +133,18 @@ export async function copyFast(copy: FastCopy): Promise<Omit<MigrationResult, "l
       SMALL_REQUESTS,
       copyOne,
     );
-  });
+  };
+  const retainedCounts = new Map<string, number>();
+  const onRecord = (lane: string): void => void retainedCounts.set(lane, (retainedCounts.get(lane) ?? 0) + 1);
+  const counts = await copyRecords({ ...copy, reaches, onRecord }, lanes, copyArchives);
+  // The outline has not shown which documents lack an unreadable record. Without a floor there is no archive to send.
+  if (counts.unreadable > 0 && !counts.hasGap) await copyArchives({ after: "", floor: "", send: async () => {} }, true);
   if (target) {
     const move = ([lane, reach]: [string, SnapshotReach]): Promise<Age[]> => reach.move(new LaneStore(target, lane));
     await copy.ages?.inherit((await mapParallel([...reaches], PARALLEL_DOCUMENTS, move)).flat());
   }
 
-  const all = lanes.map((lane) => ({ lane: lane.to, ...(results.get(lane) as LaneResult) }));
+  const all = lanes.map((lane) => ({ lane: lane.to, from: lane.from, ...(results.get(lane) as LaneResult) }));
   const documents = all.filter(({ isDocument }) => isDocument).length;
   if (target) copy.progress.add("documents", documents, 0);
   const unproven = all.filter(({ mark }) => mark?.isUnprovable);
@@ -145,7 +153,7 @@ export async function copyFast(copy: FastCopy): Promise<Omit<MigrationResult, "l
     records: counts.records,
     proven: Math.max(
       0,
-      unproven.reduce((rest, { records }) => rest - records, counts.records),
+      unproven.reduce((rest, { from, records }) => rest - records - (retainedCounts.get(from) ?? 0), counts.records),
     ),
     unreadable,
     ...(counts.dropped && { dropped: counts.dropped }),
@@ -155,23 +163,4 @@ export async function copyFast(copy: FastCopy): Promise<Omit<MigrationResult, "l
     // Behind a floor, only the provider's index says which lanes had records.
     completeness: completenessOf(counts.hasGap ? [UNPROVABLE] : all.flatMap(({ mark }) => mark ?? [])),
   };
-}
-
-const NONE: Retained = { count: 0, unreadable: [], hasOnlyEdits: true };
-
-/** Replays the stream once for all lanes. */
-async function survey(source: StoreClient, goal: Goal | null): Promise<Survey> {
-  const lanes = new Map<string, Retained>();
-  const onBatch = ({ records, end }: Batch): void => {
-    for (const { lane, payload } of records) {
-      const { count, unreadable, hasOnlyEdits } = lanes.get(lane) ?? NONE;
-      lanes.set(lane, {
-        count: count + (payload ? 1 : 0),
-        unreadable: payload ? unreadable : [...unreadable, pointOf(end)],
-        hasOnlyEdits: hasOnlyEdits && (!payload || [UPDATE, PART].includes(decode(payload)?.kind ?? -1)),
-      });
-    }
-  };
-  const replayed = await source.replay({ lanes: "all", after: null, through: goal?.place ?? "", onBatch });
-  return { goal, replayed, lanes, registered: new Set((await source.dueLanes()).lanes.map(({ lane }) => lane)) };
 }

@@ -3,10 +3,10 @@ import { substituteId } from "../../access/place-map.js";
 import { placeBefore } from "../../access/stored-items.js";
 import type { ErasedItem } from "../../cbqs/erasure-types.js";
 import { REFUSED_AUTHORSHIPS } from "../../cbqs/message.js";
-import { erasedItem, isAppended, type PlacedItem, placeOf } from "../../cbqs/placed.js";
+import { epochOf, erasedItem, isAppended, type PlacedItem, placeOf } from "../../cbqs/placed.js";
 import type { Remuda } from "../../cbqs/remuda.js";
 import { storeClient } from "../../cbqs/store/client.js";
-import type { GapItem, RecordItem, StandardRecordItem } from "../../cbqs/types.js";
+import type { AppendRecord, GapItem, RecordItem, StandardRecordItem } from "../../cbqs/types.js";
 import { randomId } from "../../common/hex.js";
 import { type PlaceKey, placeKey } from "../../common/place.js";
 import { adminError } from "../base/error.js";
@@ -21,6 +21,7 @@ import { Tally } from "../records/tally.js";
 import type { MigrationResult } from "../state/state.js";
 import type { Splitter } from "./copy-parts.js";
 import { RecordSender } from "./record-sender.js";
+import { type Origin, SentRecords } from "./sent-records.js";
 import type { SnapshotReach } from "./snapshot-reach.js";
 
 /** `isLeading` marks every part of a split record but its last. */
@@ -28,6 +29,8 @@ type Readable = (RecordItem | StandardRecordItem) & { payload: Uint8Array; isLea
 /** An erased record gets an empty copy, which the target erases too. Its place and its order then survive the move. */
 type Original = Readable | ErasedItem;
 type Records = AsyncGenerator<Original | GapItem, void>;
+
+const NO_BYTES = new Uint8Array();
 
 export interface RecordCopy {
   source: Remuda;
@@ -52,6 +55,8 @@ export interface RecordCopy {
   erase(records: { place: PlaceKey; atMs: number }[]): Promise<void>;
   /** Only a fast stream has documents. */
   splitter?: Splitter;
+  /** Is called with the source's lane for each retained record that counts as copied. */
+  onRecord?(lane: string): void;
   /** By the target's lane. */
   reaches?: Map<string, SnapshotReach>;
   places: PlaceRecorder;
@@ -96,53 +101,67 @@ export async function copyRecords(
     });
     return counts;
   }
-  // The target's records without a retained original, and those of them that this run has asked for.
-  const [present, expected] = [new Tally(), new Tally()];
-  let originals = new Originals(originalsOf(copy, lanes));
-  for await (const [original, { lane, payload }] of pairs(originals, target, lanes, copy)) {
-    if (!original && payload) await present.add(lane, payload);
-    progress.add("copy", 1, payload?.length ?? 0);
+  // The target's records without a retained original.
+  const present = new Tally();
+  const originals = new Originals(originalsOf(copy, lanes, counts));
+  const sent = new SentRecords();
+  for await (const [original, copied] of pairs(originals, target, lanes, copy)) {
+    await sent.add(original && originOf(original), copied.lane, copied.payload ?? NO_BYTES);
+    if (!original && copied.payload) await present.add(copied.lane, copied.payload);
+    progress.add("copy", 1, copied.payload?.length ?? 0);
   }
   await copy.begin();
+
   const sender = new RecordSender(target, progress);
+  const send = async (
+    origin: Origin | null,
+    record: Copy & { lane: string },
+    substitute: () => string,
+  ): Promise<void> => {
+    // Both calls take their turn at once, so they see the lanes of an archive in one order.
+    await Promise.all([sent.add(origin, record.lane, record.payload), sender.send(record, substitute)]);
+  };
   const sendOriginal = async (original: Original): Promise<void> => {
     const lane = lanes.get(original.lane) as string;
     if (copy.reaches?.get(lane)?.startsBatch(placeOf(original))) await sender.endBatch(lane);
-    if (original.kind === "erased") {
-      const empty = { lane, payload: new Uint8Array(), messageId: original.messageId, signedAtMs: null };
-      return sender.send(empty, () => substituteOf(original));
-    }
-    const { payload, expiresAtMs, messageId, authorship } = original;
-    // Readers would accept such a record if the owner relayed it.
-    const isUnverified = copy.isStrict && (authorship === "unsigned" || authorship === "unknown-key");
-    const signature = isUnverified ? { unverified: authorship } : signatureOf(original);
-    return sender.send({ lane, payload, expiresAtMs, messageId, ...signature }, () => substituteOf(original));
+    await send(originOf(original), { ...recordOf(original, copy), lane }, () => substituteOf(original));
   };
   await originals.drain(sendOriginal, copyArchives, async (record, place) => {
     if (copy.reaches?.get(record.lane)?.startsBatch(place)) await sender.endBatch(record.lane);
-    await expected.add(record.lane, record.payload);
-    if (!(await present.remove(record.lane, record.payload))) await sender.send(record, randomId);
+    if (!(await present.remove(record.lane, record.payload))) await send(null, record, randomId);
   });
   await sender.flush();
 
-  originals = new Originals(originalsOf(copy, lanes, counts));
   const erased: { place: PlaceKey; atMs: number }[] = [];
-  for await (const [original, copied] of pairs(originals, target, lanes, { ...copy, hasBegun: true })) {
-    copy.reaches?.get(copied.lane)?.take(original && placeOf(original), copied);
-    if (original && !(original.payload && original.isLeading)) places.add(original, copied);
-    if (original?.kind === "erased" && copied.payload)
-      erased.push({ place: placeOf(copied), atMs: Number(original.erasedAtMs) });
-    if (!original) {
+  for await (const copied of copiesIn(target, lanes, copy)) {
+    const origin = await sent.take(copied.lane, copied.kind === "erased" ? NO_BYTES : copied.payload);
+    copy.reaches?.get(copied.lane)?.take(origin && placeKey(origin.brokerEpoch, origin.sequence), copied);
+    if (!origin) {
       places.skip(copied);
       counts.records += 1;
-      if (copied.payload) await expected.remove(copied.lane, copied.payload);
-    }
+    } else if (!origin.isLeading) places.add(origin, copied);
+    if (origin?.erasedAtMs !== undefined && copied.payload)
+      erased.push({ place: placeOf(copied), atMs: Number(origin.erasedAtMs) });
     progress.add("verify", 1, copied.payload?.length ?? 0);
   }
-  if ((await originals.peek()) || !expected.isEmpty)
-    throw adminError("admin/migration-mismatch", `record ${counts.records} is missing`);
+  await sent.requireAll();
   if (erased.length > 0) await copy.erase(erased);
   return counts;
+}
+
+function originOf(original: Original): Origin {
+  const place = { brokerEpoch: epochOf(original), sequence: original.sequence };
+  if (original.kind === "erased") return { ...place, erasedAtMs: original.erasedAtMs };
+  return { ...place, isLeading: original.isLeading };
+}
+
+function recordOf(original: Original, { isStrict }: RecordCopy): Copy & Pick<AppendRecord, "expiresAtMs"> {
+  if (original.kind === "erased") return { payload: NO_BYTES, messageId: original.messageId, signedAtMs: null };
+  const { payload, expiresAtMs, messageId, authorship } = original;
+  // Readers would accept such a record if the owner relayed it.
+  const isUnverified = isStrict && (authorship === "unsigned" || authorship === "unknown-key");
+  const signature = isUnverified ? { unverified: authorship } : signatureOf(original);
+  return { payload, expiresAtMs, messageId, ...signature };
 }
 
 /** A cursor over the source's records. */
@@ -192,21 +211,19 @@ class Originals {
   }
 }
 
-/** It checks the provider's list of lanes against the records. The pass that has `counts` also fills the place map. */
-async function* originalsOf(copy: RecordCopy, lanes: Map<string, string>, counts?: RecordCounts): Records {
+/** It checks the provider's list of lanes against the records. It also fills `counts` and the place map. */
+async function* originalsOf(copy: RecordCopy, lanes: Map<string, string>, counts: RecordCounts): Records {
   const store = storeClient(copy.source);
   const listed = new Map(withCompanions(copy.lanes).map((lane) => [lane.from, lane]));
   const revocations = [...copy.revocations];
   let foreign: ProvenPlace | undefined;
   const drop = (reason: keyof Required<RecordCounts>["dropped"]): void => {
-    if (counts) counts.dropped = { ...counts.dropped, [reason]: (counts.dropped?.[reason] ?? 0) + 1 };
+    counts.dropped = { ...counts.dropped, [reason]: (counts.dropped?.[reason] ?? 0) + 1 };
   };
   for await (const item of readToEnd(copy.source, copy.end)) {
     if (item.kind === "transition" || item.kind === "snapshot") continue;
-    if (counts) {
-      copy.places.see(item);
-      counts.hasGap ||= item.kind === "gap";
-    }
+    copy.places.see(item);
+    counts.hasGap ||= item.kind === "gap";
     foreign ??= passRevocations(revocations, item);
     if (item.kind === "gap") {
       yield item;
@@ -242,8 +259,9 @@ async function* originalsOf(copy: RecordCopy, lanes: Map<string, string>, counts
       drop(item.authorship as "forged" | "repeated" | "removed");
       continue;
     }
-    if (counts) counts[item.payload ? "records" : "unreadable"] += 1;
+    counts[item.payload ? "records" : "unreadable"] += 1;
     if (!item.payload) continue;
+    copy.onRecord?.(item.lane);
     const parts = (await copy.splitter?.records(item.lane, item as Readable)) ?? [item as Readable];
     for (const part of parts) yield part === parts.at(-1) ? part : { ...part, isLeading: true };
   }
@@ -260,20 +278,18 @@ function passRevocations(revocations: ProvenPlace[], item: PlacedItem | GapItem)
   return reached.find(({ digest }) => here.digest && digest !== here.digest);
 }
 
-/** Pairs each record in the target's lanes with the next original, which it must equal. Null is an expired original. */
+/** Pairs each record of an earlier run with the next original, which it must equal. Null is an expired original. */
 async function* pairs(
   originals: Originals,
   target: Remuda,
   lanes: Map<string, string>,
-  { deliveryClass, hasBegun }: RecordCopy,
+  copy: RecordCopy,
 ): AsyncGenerator<[original: Original | null, copy: Original]> {
-  const copied = new Set(lanes.values());
   let count = 0;
-  for await (const item of readToEnd(target, await markEnd(target, deliveryClass))) {
-    if (!isAppended(item) || !copied.has(item.lane)) continue;
+  for await (const item of copiesIn(target, lanes, copy)) {
     const original = await originals.peek();
     count += 1;
-    const mayHaveExpired = hasBegun && originals.followsGap;
+    const mayHaveExpired = copy.hasBegun && originals.followsGap;
     const hasId = original && (item.messageId === original.messageId || item.messageId === substituteOf(original));
     // The original may have been erased since it was copied. An expired record may have had the same payload.
     const hasContent =
@@ -282,8 +298,19 @@ async function* pairs(
     const isReadable = item.kind === "erased" || item.payload;
     if (!isCopy && !(mayHaveExpired && isReadable)) throw adminError("admin/migration-mismatch", `record ${count}`);
     if (isCopy) await originals.take();
-    yield [isCopy ? original : null, item as Original];
+    yield [isCopy ? original : null, item];
   }
+}
+
+/** The appended records in the target's lanes. */
+async function* copiesIn(
+  target: Remuda,
+  lanes: Map<string, string>,
+  { deliveryClass }: RecordCopy,
+): AsyncGenerator<Original> {
+  const copied = new Set(lanes.values());
+  for await (const item of readToEnd(target, await markEnd(target, deliveryClass)))
+    if (isAppended(item) && copied.has(item.lane)) yield item as Original;
 }
 
 function substituteOf(original: Original): string {

@@ -3,6 +3,7 @@ import { EVIDENCE_DIGITS } from "../../access/place-map.js";
 import { placeBefore } from "../../access/stored-items.js";
 import type { PlaceMap, Run } from "../../access/types.js";
 import { epochOf, evidenceOf, isAppended, type PlacedItem } from "../../cbqs/placed.js";
+import type { Place } from "../../cbqs/snapshots.js";
 import type { GapItem } from "../../cbqs/types.js";
 import { NEVER, placeKey } from "../../common/place.js";
 import type { Places } from "../state/state.js";
@@ -51,8 +52,9 @@ export class PlaceRecorder {
     if (this.#after === 0 && this.#tail.length > 2 * MAX_TAIL) this.#tail = this.#tail.slice(-MAX_TAIL);
   }
 
-  add(original: PlacedItem, copy: PlacedItem): void {
-    const [[epoch, sequence], [toEpoch, to]] = [numbers(original), numbers(copy)];
+  add(original: Place, copy: PlacedItem): void {
+    const [epoch, sequence] = [Number(original.brokerEpoch ?? 0), Number(original.sequence)];
+    const [toEpoch, to] = numbers(copy);
     const run = this.runs.at(-1);
     if (run?.[0] === epoch && run[1] + run[4] === sequence && run[2] === toEpoch && run[3] + run[4] === to) run[4] += 1;
     else this.runs.push([epoch, sequence, toEpoch, to, 1]);

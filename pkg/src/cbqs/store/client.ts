@@ -32,7 +32,7 @@ export interface StoreClient {
   heads(query: HeadsQuery, answer?: Uint8Array, signal?: AbortSignal): Promise<Heads>;
   history(lane: string, after: PlaceKey, page?: Uint8Array, signal?: AbortSignal): Promise<HistoryPage>;
   /** Reads one page of the outline. It needs a grant of all lanes. */
-  outline(query: OutlineQuery, signal: AbortSignal): Promise<OutlinePart>;
+  outline(query: OutlineQuery, signal?: AbortSignal): Promise<OutlinePart>;
   /** The first spans of each lane by the owner's summary. A lane may get none. */
   summary(lanes: SummaryQuery[], signal?: AbortSignal): Promise<Span[][]>;
   /** The documents that have records after their snapshot, or a snapshot under an earlier key. */
