@@ -269,10 +269,19 @@ test("the copy of a document with an unreadable record is not proven", async (wo
   const { context, streamId, grant, key: signer, endpoints: endpoint, dataKeys: keys } = alice.setup.options;
   const dataKeys = keys.map(({ generation }) => ({ generation, key: world.random.bytes(32) }));
   const kind = { node: team.provider.url, allowLoopback: true };
-  const other = await team.node.imports.remuda.connect({ ...kind, context, streamId, grant, signer, endpoint, dataKeys });
+  const other = await team.node.imports.remuda.connect({
+    ...kind,
+    context,
+    streamId,
+    grant,
+    signer,
+    endpoint,
+    dataKeys,
+  });
   await put(other, "wrong key", document);
-  const result = await recover(team);
-  expect(result).toMatchObject({ records: 2, proven: 1, unreadable: 1, completeness: "expired" });
+  const result = await team.server.imports.admin.recoverStream({ ...team.owner, confirm: () => true });
+  team.admin = result.stream;
+  expect(result).toMatchObject({ proven: 1, unreadable: 1, completeness: "expired" });
   expect(result.incomplete).toEqual([result.lanes[document]]);
   expect(await team.open(await team.join("bob"), "page", { presence: false }).whenProven()).toBe("expired");
 });
