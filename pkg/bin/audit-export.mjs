@@ -80,6 +80,12 @@ const label = (text) => (text ? ` (${JSON.stringify(text)})` : "");
 const noteLine = (text) => `Note: ${text}`;
 
 /** @type {(entry: ExportEntry) => string} */
+function targetText({ target }) {
+  if (!target) return "";
+  return target.entry === null ? ` of message ${quotedName(target.messageId)}` : ` of entry ${target.entry}`;
+}
+
+/** @type {(entry: ExportEntry) => string} */
 function entryText(entry) {
   const { number, lane, isDocument, author, authorLabel, authorship, signedAt, committedAt, erasedAt, kind, text } =
     entry;
@@ -90,7 +96,7 @@ function entryText(entry) {
     kind !== "erased" && writer,
     signedAt && `signed ${signedAt}`,
     `stored ${committedAt}`,
-    kind !== "erased" && kind,
+    kind !== "erased" && kind + targetText(entry),
     erasedAt && `erased by the owner ${erasedAt}`,
   ];
   return [facts.filter(Boolean).join(", "), ...(kind === "erased" ? [] : quoted(text))].map(printable).join("\n");

@@ -5,6 +5,7 @@ import type { Names } from "./export-names.js";
 import { button } from "./forms.js";
 import type { Job } from "./job.js";
 import { reportFailure } from "./notice.js";
+import type { ShownEntry } from "./protocol.js";
 import { save } from "./save.js";
 
 const PAGE_ENTRIES = 25;
@@ -25,6 +26,21 @@ const NOTES: Partial<Record<ExportEntry["kind"], string>> = {
   sealed: "The export has no key for this entry.",
 };
 
+const IGNORED = {
+  format: "Readers ignore this record. It is neither an edit nor a reaction.",
+  author: "Readers ignore this record. Its signer may not make this change to",
+};
+
+/** Says what an entry does to a message, or what has happened to its own. */
+function changeNote({ kind, target, ignoredFor, lastEdit }: ShownEntry): string | undefined {
+  if (lastEdit) return `Edited later. The last edit is entry ${grouped(lastEdit)}.`;
+  if (!target) return ignoredFor && IGNORED[ignoredFor];
+  const message = target.entry === null ? "a message that is not in this file" : `entry ${grouped(target.entry)}`;
+  if (ignoredFor) return `${IGNORED[ignoredFor]} ${message}.`;
+  if (kind === "message-edit") return `An edit of ${message}. This is its new content.`;
+  return kind === "reaction" ? `A reaction to ${message}.` : `Takes back a reaction to ${message}.`;
+}
+
 const userText = (text: string): HTMLElement => element("p", { class: "user-text", dir: "auto" }, text);
 
 /** The text is drawn only when somebody opens it. */
@@ -43,7 +59,7 @@ export function longText(text: string): HTMLElement[] {
 const dated = (label: string, iso: string): HTMLElement =>
   element("time", { datetime: iso }, `${label} ${iso.slice(0, -5).replace("T", " ")} UTC`);
 
-export function entryRow(entry: ExportEntry, names: Names): HTMLElement {
+export function entryRow(entry: ShownEntry, names: Names): HTMLElement {
   const { number, isDocument, author, authorLabel, authorship, signedAt, committedAt, erasedAt, kind, text } = entry;
   const lane = element("span", {}, isDocument ? "document " : null, names.plain(entry.lane));
   const writer =
@@ -55,11 +71,12 @@ export function entryRow(entry: ExportEntry, names: Names): HTMLElement {
     dated("Stored", committedAt),
     erasedAt ? dated("Erased", erasedAt) : null,
   ];
+  const note = NOTES[kind] ?? changeNote(entry);
   return element(
     "li",
     { "data-testid": "entry", "data-authorship": authorship, "data-kind": kind },
     element("p", { class: "entry-head" }, element("span", {}, `${grouped(number)}.`), writer, lane, ...dates),
-    kind in NOTES && element("p", { class: "fine" }, NOTES[kind] ?? null),
+    note !== undefined && element("p", { class: "fine" }, note),
     ...longText(text),
   );
 }

@@ -1,12 +1,12 @@
 /** The worker's copy of an audited export. The page asks for one screen of entries at a time. */
 import { auditExport, csvLine, type ExportEntry, type ExportReport } from "remuda/inspect";
 import * as yjs from "yjs";
-import type { Calls, Progress } from "./protocol.js";
+import type { Calls, Progress, ShownEntry } from "./protocol.js";
 import { readWikiPage, type WikiPage } from "./wiki-page.js";
 import { pageText } from "./wiki-text.js";
 
 export class ExportStore {
-  readonly #entries: ExportEntry[] = [];
+  readonly #entries: ShownEntry[] = [];
   #report: ExportReport | undefined;
 
   async audit(
@@ -33,7 +33,7 @@ export class ExportStore {
         if (page) pages.set(lane, page);
         return page && pageText(page);
       },
-      onEntry: (entry) => this.#entries.push(entry),
+      onEntry: (entry) => this.#add(entry),
       onFile: ({ hash }, content) => contents.set(hash, content),
     });
     this.#report = report;
@@ -41,6 +41,12 @@ export class ExportStore {
     for (const { lane, author } of [...this.#entries, ...report.comparisons.flatMap(({ erased }) => erased)])
       names.add(lane).add(author ?? lane);
     return { report, contents, pages, names };
+  }
+
+  #add(entry: ExportEntry): void {
+    const edited = entry.kind === "message-edit" && this.#entries[(entry.target?.entry ?? 0) - 1];
+    if (edited) edited.lastEdit = entry.number;
+    this.#entries.push(entry);
   }
 
   search({ query, first, count }: Calls["entries"]["in"]): Calls["entries"]["out"] {

@@ -3,6 +3,9 @@ import type { AuditAssessment, AuditReport, JointReport, SplitView, TrustRoot } 
 import type { Description, ExportEntry, ExportReport, ExportTrust, ItemRow, Outline } from "remuda/inspect";
 import type { WikiPage } from "./wiki-page.js";
 
+/** `lastEdit` is the number of the last entry that edits this one. */
+export type ShownEntry = ExportEntry & { lastEdit?: number };
+
 /** Which rules a file is judged by. */
 export type Family = "audit" | "feed" | "broadcast";
 
@@ -44,7 +47,7 @@ export interface Calls {
     in: { file: File; earlier: File[]; trust: ExportTrust };
     out: { report: ExportReport; contents: Map<string, Blob>; pages: Map<string, WikiPage>; names: Set<string> };
   };
-  entries: { in: { query: string; first: number; count: number }; out: { total: number; entries: ExportEntry[] } };
+  entries: { in: { query: string; first: number; count: number }; out: { total: number; entries: ShownEntry[] } };
   csv: { in: null; out: Blob };
 }
 

@@ -49,6 +49,7 @@ export interface WasmExportWriter {
   needsClaim(): boolean;
   query(): Uint8Array | undefined;
   claim(bytes: Uint8Array): void;
+  lanes(): string;
   challenge(): string;
   resume(earlier: WasmResumption): bigint | undefined;
   page(bytes: Uint8Array): void;

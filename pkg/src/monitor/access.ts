@@ -4,6 +4,7 @@ import type { Remuda } from "../cbqs/remuda.js";
 import type { Signer, SubscriptionSpec } from "../cbqs/types.js";
 import type { ClientApi } from "../client/api.js";
 import { isUint8Array } from "../common/binary-types.js";
+import { companionOf } from "../common/companion.js";
 import { RemudaError } from "../common/error.js";
 import { bytesToHex, hexToBytes } from "../common/hex.js";
 import { described, type Verifier } from "../verify/audit-glue.js";
@@ -95,6 +96,14 @@ export async function openStream(
     await remuda.close();
     throw thrown;
   }
+}
+
+/** The same lanes with their edits and reactions, if the stream has authors and one subscription has room for them. */
+export async function withCompanions({ remuda, spec }: OpenStream): Promise<SubscriptionSpec> {
+  if (!remuda.session.authors || spec.lanes === "all") return spec;
+  const ids = await Promise.all(spec.lanes.map((lane) => remuda.lane(lane)));
+  const lanes = [...new Set([...ids, ...ids.map(companionOf)])];
+  return lanes.length > MAX_PROOF_LANES ? spec : { ...spec, lanes };
 }
 
 /** An id in any spelling, or else the name of a lane or group. */

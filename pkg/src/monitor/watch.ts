@@ -9,7 +9,7 @@ import { auditFiles } from "../verify/audit-files.js";
 import type { Verifier } from "../verify/audit-glue.js";
 import { invalid } from "../verify/bytes.js";
 import { chainIdOf } from "../verify/trust.js";
-import { type Connect, idOrName, type OpenStream, openStream } from "./access.js";
+import { type Connect, idOrName, type OpenStream, openStream, withCompanions } from "./access.js";
 import { Position } from "./position.js";
 import { chainReads, heldFile, placeOf, type Receipt, toReceipt } from "./receipts.js";
 import { Recorder } from "./recorder.js";
@@ -53,7 +53,10 @@ export async function watch(
     const subscription = await port.call("key", [spec]);
     const position = new Position(verifier, { stream: stream.stream, subscription, providerKey }, options.state);
     await position.load();
-    return await new Watch(stream, new Recorder(remuda, verifier, spec, subscription), position, options).run();
+    // The position is named after the chosen lanes alone, so one that release 0.8.0 has stored still fits.
+    const recorded = group ? spec : await withCompanions(stream);
+    const recorder = new Recorder(remuda, verifier, recorded, await port.call("key", [recorded]));
+    return await new Watch(stream, recorder, position, options).run();
   } finally {
     await remuda.close();
   }

@@ -72,3 +72,15 @@ export async function openList(world: World, remuda: Remuda, lane: string, optio
 
 export const numbers = (first: number, last: number): number[] =>
   Array.from({ length: last - first + 1 }, (_, at) => first + at);
+
+export const companionOf = (lane: string): string => `${lane.slice(0, 48)}72656d7564612f63`;
+
+/** Changes of the message at a position. Each resolves once it is durable. */
+export async function changeOf(remuda: Remuda, lane: string, position: string) {
+  const chat = await remuda.messages(lane);
+  const message = await chat.get(position);
+  return {
+    edit: async (data: unknown) => (await chat.edit(message, data)).durable,
+    react: async (reaction: string, options = {}) => (await chat.react(message, reaction, options)).durable,
+  };
+}

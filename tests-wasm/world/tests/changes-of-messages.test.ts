@@ -1,10 +1,8 @@
 /** A list applies edits and reactions by itself. Neither is ever a message. */
 import { collect } from "../support/demo-user.js";
-import { CLASSES, describeEntry, numbers, openList, say, startDesk } from "../support/desk.js";
+import { CLASSES, companionOf, describeEntry, numbers, openList, say, startDesk } from "../support/desk.js";
 import { refusal } from "../support/team.js";
 import { expect, test } from "../support/test.js";
-
-const companionOf = (lane: string): string => `${lane.slice(0, 48)}72656d7564612f63`;
 
 for (const kind of CLASSES) {
   test(`open lists of a ${kind} stream show edits and reactions, and loops do not`, async (world) => {

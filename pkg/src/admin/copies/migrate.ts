@@ -19,6 +19,7 @@ import { handOver } from "../streams/hand-over.js";
 import { manage } from "../streams/open.js";
 import type { StreamAdmin } from "../streams/stream.js";
 import { migrateSettings } from "../streams/succession.js";
+import { copyChanges } from "./copy-changes.js";
 import { type Copied, copyStream, countStream, withFiles } from "./copy-stream.js";
 import { replaceUnusable } from "./migration-target.js";
 import { requireEncryption } from "./protection.js";
@@ -33,6 +34,7 @@ export interface MigrateOptions extends CopyOptions {
   /**
    * Copies the application's data, and resolves once it is durable in `target`. It may run more than once.
    * The default copies every document, retained record and group between streams of one class. Files are always copied.
+   * A message that keeps its lane's name and its data also gets its edits and reactions.
    */
   copy?(source: Remuda, target: Remuda): Promise<unknown>;
   /** Counts what the default copy would do now, and changes nothing. It needs Remuda's provider. */
@@ -157,5 +159,8 @@ async function copyData(options: MigrateOptions): Promise<Copied> {
     await abortable(options, () => copy(source, target));
   }
   const result = { records: 0, hasGap: false, lanes: {} };
-  return withFiles(from, to, options, async () => ({ result, places: UNKNOWN_PLACES }));
+  return withFiles(from, to, options, async (source, target) => {
+    if (target) await copyChanges(source, target);
+    return { result, places: UNKNOWN_PLACES };
+  });
 }

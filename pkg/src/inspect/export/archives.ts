@@ -2,6 +2,7 @@
 import type { Remuda } from "../../cbqs/remuda.js";
 import { storeClient } from "../../cbqs/store/client.js";
 import type { LaneHead } from "../../cbqs/store/types.js";
+import { isCompanion } from "../../common/companion.js";
 import { RemudaError } from "../../common/error.js";
 import { hasCode, isDamage } from "../../common/failure.js";
 import { jsonObject } from "../../common/http.js";
@@ -19,7 +20,8 @@ export async function writeArchives(
   signal?: AbortSignal,
 ): Promise<void> {
   const { names } = output;
-  const lanes = header.lanes === "all" ? [] : header.lanes.filter((id) => names.get(id)?.isDocument ?? true);
+  const mayBeDocument = (id: string): boolean => names.get(id)?.isDocument ?? !isCompanion(id);
+  const lanes = header.lanes === "all" ? [] : header.lanes.filter(mayBeDocument);
   if (header.lanes === "all") for await (const { lane } of remuda.lanes(signal && { signal })) lanes.push(lane);
   await new Archives(remuda, output, retained, signal).writeAll(lanes);
 }

@@ -1,5 +1,6 @@
 /** Audits an export. Rust judges the file, and this module reads its contents. */
 import { decompress } from "../../cbqs/store/compression.js";
+import { isCompanion } from "../../common/companion.js";
 import { bytesToHex } from "../../common/hex.js";
 import type { FileReference } from "../../files/format.js";
 import { type AuditSource, breather } from "../../verify/audit-core.js";
@@ -9,6 +10,7 @@ import type { InspectModule, WasmExportReader } from "../inspect-glue.js";
 import { Attachments, isAbsent } from "./attachments.js";
 import { Catalog } from "./catalog.js";
 import { type ChainFile, type ChainLink, compareChain, type ReadEntries } from "./chain.js";
+import { ChangeReader, CompanionLanes } from "./changes.js";
 import { type Content, contentsOf } from "./content.js";
 import { Documents } from "./documents.js";
 import {
@@ -59,10 +61,12 @@ export class ExportAudit {
   readonly #documents: Documents | undefined;
   readonly #attachments: Attachments;
   readonly #reader: WasmExportReader;
-  readonly #tally: Tally = { entries: 0, authorships: {}, authors: new Set() };
+  readonly #tally: Tally = { entries: 0, edits: 0, authorships: {}, authors: new Set() };
   #names: LaneNames = new Map();
   #header: Header | null = null;
   #references: FileReference[] | undefined;
+  #changes: ChangeReader | undefined;
+  #companions: CompanionLanes | undefined;
 
   constructor(
     private readonly wasm: InspectModule,
@@ -128,6 +132,7 @@ export class ExportAudit {
       ...this.#tally,
       header: this.#header,
       names: this.#names,
+      companions: this.#companions,
       pins: this.#pins,
       sha256: bytesToHex(this.digest()),
       file: this.#file,
@@ -158,6 +163,7 @@ export class ExportAudit {
       case "header":
         return this.#begin(event.header, event.isStrict);
       case "entry":
+        if (!this.usedLanes.has(event.lane)) this.#companions?.add(event.lane);
         this.usedLanes.add(event.lane);
         return this.#record(event, content);
       case "archived":
@@ -179,6 +185,8 @@ export class ExportAudit {
     if (typeof names === "string") return this.#refuse(names);
     this.#header = header;
     this.#names = names;
+    this.#changes = new ChangeReader(header);
+    this.#companions = new CompanionLanes(header, names.keys());
     if (this.#documents) this.#documents.isStrict = isStrict;
     if (this.#earlier.length > 0) this.#file.catalog = new Catalog(header, names);
   }
@@ -191,9 +199,11 @@ export class ExportAudit {
   }
 
   #contents(event: RecordEvent, payload: Uint8Array): Content[] {
-    const inserted = this.#documents?.take(event, payload);
+    const isChange = isCompanion(event.lane);
+    const inserted = isChange ? null : this.#documents?.take(event, payload);
     if (event.erasedAtMs !== undefined) return [{ kind: "erased", text: "" }];
     if (!event.isReadable) return [{ kind: "sealed", text: "" }];
+    if (isChange) return [(this.#changes as ChangeReader).read(event, payload)];
     return typeof inserted === "string" ? [{ kind: "edit", text: inserted }] : contentsOf(payload);
   }
 
@@ -202,13 +212,15 @@ export class ExportAudit {
     const tally = this.#tally;
     const { author, authorship } = event.signer;
     const contents = this.#contents(event, payload);
+    if (!isCompanion(event.lane)) this.#changes?.note(event, contents, tally.entries + 1);
     this.#file.catalog?.add(event, contents);
     tally.authorships[authorship] = (tally.authorships[authorship] ?? 0) + contents.length;
     if (author !== null) tally.authors.add(author);
-    const named = this.#names.get(event.lane);
+    const lane = (this.#companions as CompanionLanes).laneOf(event.lane);
+    const named = this.#names.get(lane);
     const authorLabel = author !== null && labelOf(header, author);
     const record = {
-      lane: named?.name ?? event.lane,
+      lane: named?.name ?? lane,
       ...(named?.isDocument && { isDocument: true as const }),
       messageId: event.messageId,
       author,
@@ -218,10 +230,11 @@ export class ExportAudit {
       committedAt: isoDate(event.committedAtMs),
       ...(event.erasedAtMs !== undefined && { erasedAt: isoDate(event.erasedAtMs) }),
     };
-    for (const { kind, text, json } of contents) {
+    for (const { json, ...content } of contents) {
       tally.entries += 1;
+      if (content.kind === "message-edit") tally.edits += 1;
       if (header.hasFiles) this.#attachments.find(json);
-      await this.options.onEntry?.({ number: tally.entries, ...record, kind, text });
+      await this.options.onEntry?.({ number: tally.entries, ...record, ...content });
     }
   }
 }

@@ -1,8 +1,10 @@
 /** Remembers enough of each entry of a file to name the one that a comparison finds. */
 
 import { derivedNonce, laneId } from "../../access/lineage.js";
+import { companionOf, isCompanion } from "../../common/companion.js";
 import { bytesToHex } from "../../common/hex.js";
 import { keccak256 } from "../../common/keccak.js";
+import { CompanionLanes } from "./changes.js";
 import type { Content } from "./content.js";
 import type { RecordEvent } from "./events.js";
 import { copyOf, type Header, utf8 } from "./format.js";
@@ -58,10 +60,12 @@ export class Catalog {
       0,
       digests.findIndex((digest, at) => digest !== theirs?.[at]),
     );
-    const named = this.names.get(lane);
+    const companions = new CompanionLanes(this.header, [...this.names.keys(), ...this.#lanes()]);
+    const id = companions.laneOf(lane);
+    const named = this.names.get(id);
     const facts = present(
       excerpts[part],
-      `in ${named ? shownLane(named) : lane}`,
+      `${isCompanion(lane) ? "a change of a message " : ""}in ${named ? shownLane(named) : id}`,
       author !== null && `by ${quotedName(author)}`,
       `stored ${time(atMs)}`,
     );
@@ -87,6 +91,7 @@ export class Catalog {
     }
     for (const named of [...this.names.values(), ...copy.names.values()])
       lanes[await idIn(this.header, named)] = await idIn(copy.header, named);
+    for (const [from, to] of Object.entries(lanes)) lanes[companionOf(from)] = companionOf(to);
     return lanes;
   }
 

@@ -1,9 +1,10 @@
 /** Passes the earlier files of an audit to Rust, which joins them into a chain. */
+import { isCompanion } from "../../common/companion.js";
 import type { AuditSource } from "../../verify/audit-core.js";
 import type { InspectModule, WasmExportReader } from "../inspect-glue.js";
 import { Catalog } from "./catalog.js";
 import { comparisonOf } from "./comparison.js";
-import { contentsOf } from "./content.js";
+import { contentOf, contentsOf } from "./content.js";
 import { type EarlierFile, openEarlier } from "./earlier.js";
 import { type CopyPair, eventsOf, type Link } from "./events.js";
 import { type FileName, fileName } from "./file-names.js";
@@ -87,7 +88,9 @@ async function read(reader: WasmExportReader, file: EarlierFile): Promise<Catalo
   reader.beginEarlier(file.isExport);
   await file.read(async (chunk) => {
     for (const [event, content] of eventsOf(reader, reader.pushEarlier(chunk))) {
-      if (event.type === "entry") catalog?.add(event, contentsOf(content));
+      // Readers do not unpack a change.
+      if (event.type === "entry")
+        catalog?.add(event, isCompanion(event.lane) ? [contentOf(content)] : contentsOf(content));
       if (event.type !== "header") continue;
       // The lanes of a file with false names are compared by their ids.
       const names = await namesOf(event.header);

@@ -3,7 +3,7 @@ import { bytesToHex } from "../../common/hex.js";
 import { unpack } from "../../pack/format.js";
 import type { ExportEntry } from "./types.js";
 
-export interface Content extends Pick<ExportEntry, "kind" | "text"> {
+export interface Content extends Pick<ExportEntry, "kind" | "text" | "target" | "ignoredFor"> {
   json?: unknown;
 }
 
@@ -15,14 +15,14 @@ export function contentsOf(payload: Uint8Array): Content[] {
   return (parts?.length ? parts : [payload]).map(contentOf);
 }
 
-function contentOf(part: Uint8Array): Content {
+export function contentOf(part: Uint8Array): Content {
   const text = orNull(() => decoder.decode(part));
   if (text === null || text.includes("\0")) return { kind: "binary", text: bytesToHex(part) };
   return orNull((): Content => ({ kind: "json", text, json: JSON.parse(text) })) ?? { kind: "text", text };
 }
 
 /** Null if the bytes are not in the format that `read` expects. */
-function orNull<T>(read: () => T): T | null {
+export function orNull<T>(read: () => T): T | null {
   try {
     return read();
   } catch {

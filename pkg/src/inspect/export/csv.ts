@@ -1,6 +1,6 @@
 /** Entries as a spreadsheet. */
 import { erasedText } from "./erasures.js";
-import { visible } from "./names.js";
+import { quotedName, visible } from "./names.js";
 import type { ExportEntry, ExportReport } from "./types.js";
 
 const COLUMNS = [
@@ -38,10 +38,18 @@ function authorshipOf({ authorship }: ExportEntry, result: Outcome["result"]): s
   return `${authorship === "verified" ? "signed" : authorship} (${MARKS[result]})`;
 }
 
+/** A change also names its message, such as `message-edit of entry 3`. */
+function kindOf({ kind, target }: ExportEntry): string {
+  if (!target) return kind;
+  const message = target.entry === null ? `message ${quotedName(target.messageId)}` : `entry ${target.entry}`;
+  return `${kind} of ${message}`;
+}
+
 function cellsOf(entry: ExportEntry, result: Outcome["result"]): Cells {
   const { lane, author, kind, text, erasedAt = "" } = entry;
   return {
     ...entry,
+    kind: kindOf(entry),
     lane: visible(lane),
     author: author && visible(author),
     authorship: authorshipOf(entry, result),

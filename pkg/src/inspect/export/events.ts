@@ -64,6 +64,7 @@ export type Shortfall =
   | "sealed"
   | "uncertified"
   | "unsigned-terms"
+  | "changes"
   | "files";
 
 export interface Retained {
@@ -129,6 +130,9 @@ export interface Coverage extends Origin {
   unusedLanes: string[];
   quietLanes: string[];
   unknownLanes: string[];
+  /** The listed lanes whose edits and reactions the file lacks, and those of which it shows nothing. */
+  lanesLackingChanges: string[];
+  lanesWithUnknownChanges: string[];
   /** The documents whose edits from before the period are in the file. */
   preludes: (Origin & { lanes: string[] })[];
 }

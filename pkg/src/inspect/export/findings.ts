@@ -12,6 +12,7 @@ import {
   hasProblem,
   ownDamage,
 } from "./chain-findings.js";
+import type { CompanionLanes } from "./changes.js";
 import { erasedSinceSentence, erasureCounts, erasureSentence } from "./erasures.js";
 import type { Shortfall, Verdict } from "./events.js";
 import { copyOf, type Header, labelOf } from "./format.js";
@@ -25,6 +26,8 @@ const ID_DIGITS = 8;
 
 export interface Tally {
   entries: number;
+  /** How many of them are edits of messages. */
+  edits: number;
   authorships: Partial<Record<Authorship, number>>;
   authors: Set<string>;
 }
@@ -36,13 +39,15 @@ export interface Findings extends Verdict, Tally, Pick<ExportReport, "documents"
   links: ChainLink[];
   header: Header | null;
   names: LaneNames;
+  companions: CompanionLanes | undefined;
   pins: Pins;
   sha256: string;
 }
 
 export const isCopy = ({ header, hasCopies }: Findings): boolean => hasCopies || Boolean(header && copyOf(header));
 
-export function laneText({ header, names }: Findings, id: string): string {
+export function laneText({ header, names, companions }: Findings, lane: string): string {
+  const id = companions?.laneOf(lane) ?? lane;
   const named = names.get(id);
   const label = header && labelOf(header, id);
   if (named) return shownLane(named);
@@ -76,6 +81,7 @@ function shortfallHeadline({ file: { shown }, shortfalls: [first = "cut"] }: Fin
     sealed: `${shown} lacks the key of an entry`,
     uncertified: `${shown} lacks an author's certificate`,
     "unsigned-terms": `the owner has not signed the rights in ${shown}`,
+    changes: `${shown} lacks edits or reactions`,
     files: `${shown} lacks an attached file`,
   }[first];
 }
@@ -137,6 +143,7 @@ export function notices(findings: Findings): string[] {
     isNoNewer && "This export reaches no further than the earlier file. Check that it is the new one.",
     countPartial(findings) > 0 &&
       "The documents lack their edits from before the period. For their text, ask for an export that names them in --documents.",
+    ...changeNotices(coverage, findings),
     ...copyNotices(header, findings),
     ...emptyLaneNotices(coverage, findings),
     !header.terms &&
@@ -145,6 +152,17 @@ export function notices(findings: Findings): string[] {
     coverage.hasClockStep &&
       "The provider's clock has stepped. The entries are in their true order, but some dates are wrong or outside the period.",
   );
+}
+
+function changeNotices({ lanesWithUnknownChanges }: NonNullable<Verdict["coverage"]>, findings: Findings): Sentence[] {
+  const { edits } = findings;
+  const unknown = listed(lanesWithUnknownChanges, (id) => laneText(findings, id));
+  return [
+    edits > 0 &&
+      `The file has ${count(edits, "edit of a message", "edits of messages")}. The entry of an edited message keeps its first text.`,
+    unknown &&
+      `The file does not show whether messages in ${unknown} were edited. An export of release 0.9.0 or later does.`,
+  ];
 }
 
 function emptyLaneNotices(coverage: NonNullable<Verdict["coverage"]>, findings: Findings): Sentence[] {
@@ -188,10 +206,9 @@ function mismatches({ header, pins, mismatches: names }: Findings): string[] {
   );
 }
 
-function shortfall(
-  name: Exclude<Shortfall, "cut">,
-  { header, coverage, sealed, uncertified, files }: Findings,
-): string {
+function shortfall(name: Exclude<Shortfall, "cut">, findings: Findings): string {
+  const { header, coverage, sealed, uncertified, files } = findings;
+  const changed = listed(coverage?.lanesLackingChanges ?? [], (id) => laneText(findings, id));
   const early = coverage?.lateStartMs ? `Entries up to ${time(coverage.lateStartMs)}` : "Earlier entries";
   const copied = time((header && copyOf(header)?.atMs) ?? 0);
   const absent = files.filter(isAbsent).map((file) => file.name);
@@ -209,6 +226,7 @@ function shortfall(
     uncertified: `The file has no author's certificate for ${count(uncertified)}.`,
     "unsigned-terms":
       "Only the exporter says who had the right to write, because the owner has not signed that. Ask for a new export, and keep this file to compare it with.",
+    changes: `The file lacks edits or reactions in ${changed}, so its messages may have other texts. Ask for an export of release 0.9.0 or later.`,
     files: `These attached files are missing or unreadable: ${listed(absent)}.`,
   }[name];
 }

@@ -29,7 +29,7 @@ export function reportOf(findings: Findings): ExportReport {
     proven: result === "verified" ? proven(findings) : [],
     notProven: present(result !== "verified" && "That these are the true and complete entries.", ...limits(findings)),
     subject: header && { streamId, providerKey, ...(authority ? { authority } : erasureKey && { erasureKey }) },
-    lanes: header?.lanes ?? [],
+    lanes: lanesOf(findings),
     period,
     labels: header?.labels ?? {},
     entries,
@@ -37,6 +37,12 @@ export function reportOf(findings: Findings): ExportReport {
     documents,
     files,
   };
+}
+
+/** A companion is a part of its lane. */
+function lanesOf({ header, companions }: Findings): ExportReport["lanes"] {
+  const lanes = header?.lanes ?? [];
+  return lanes === "all" ? lanes : lanes.filter((id) => id === companions?.laneOf(id));
 }
 
 function checked(header: Header, { from, to }: ExportReport["period"], findings: Findings): ExportReport["checked"] {
@@ -49,10 +55,10 @@ function checked(header: Header, { from, to }: ExportReport["period"], findings:
     const label = labelOf(header, id);
     return label ? `${quotedName(id)} (${quoted(label)})` : quotedName(id);
   };
-  const labelled =
-    header.lanes === "all" ? [] : header.lanes.filter((id) => !findings.names.has(id) && labelOf(header, id));
+  const lanes = lanesOf(findings);
+  const labelled = lanes === "all" ? [] : lanes.filter((id) => !findings.names.has(id) && labelOf(header, id));
   const rows: Record<string, Sentence> = {
-    Lanes: header.lanes === "all" ? "All lanes of the stream" : listed(header.lanes, (id) => laneText(findings, id)),
+    Lanes: lanes === "all" ? "All lanes of the stream" : listed(lanes, (id) => laneText(findings, id)),
     Period: `From ${from ? time(Date.parse(from)) : "the start of the stream"} to ${to ? time(Date.parse(to)) : "an unknown end"}`,
     Entries: `${count(entries)}${authors.size > 0 ? `, by ${listed([...authors].sort(), user)}` : ""}`,
     "Exported by": !fault && header.authority && seal && (seal.user === null ? "The stream's owner" : user(seal.user)),

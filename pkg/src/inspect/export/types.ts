@@ -5,7 +5,7 @@ import type { Encoded } from "../../verify/bytes.js";
 
 /** Chooses the entries of an export, and takes its bytes. */
 export interface ExportOptions {
-  /** Lanes by name or id, or `"all"`. A list and `documents` can have 512 together. */
+  /** Lanes by name or id, or `"all"`. A list and `documents` can have 512 together. A lane with edits or reactions counts twice. */
   lanes?: readonly string[] | "all" | undefined;
   /**
    * Yjs documents by name. Their text is whole, also with `from` or `after`. Only the period's edits are entries.
@@ -74,7 +74,7 @@ export interface ExportAuditOptions {
 export interface ExportEntry {
   /** Counts from 1. */
   number: number;
-  /** The lane's name if the export proves it, or else its id. */
+  /** The lane's name if the export proves it, or else its id. An edit or a reaction has the lane of its message. */
   lane: string;
   /** Present if `lane` is the name of a document. A lane can have the same name. */
   isDocument?: true;
@@ -88,10 +88,30 @@ export interface ExportEntry {
   signedAt: string | null;
   /** The date that the provider has signed, in ISO 8601. */
   committedAt: string;
-  /** An `edit` changes a document. The file has no key for a `sealed` entry. The owner has signed the order for an `erased` one. */
-  kind: "json" | "text" | "edit" | "binary" | "sealed" | "erased";
-  /** The content. For an edit it is the inserted text, and for binary content it is hexadecimal. An erased entry has none. */
+  /**
+   * An `edit` changes a document. The file has no key for a `sealed` entry. The owner has signed the order for an `erased` one.
+   * A `message-edit`, a `reaction` and a `reaction-removed` change their `target`. No reader applies an `ignored-change`.
+   */
+  kind:
+    | "json"
+    | "text"
+    | "edit"
+    | "binary"
+    | "sealed"
+    | "erased"
+    | "message-edit"
+    | "reaction"
+    | "reaction-removed"
+    | "ignored-change";
+  /**
+   * The content. For an `edit` it is the inserted text, and for binary content it is hexadecimal. An erased entry has none.
+   * A `message-edit` has the new data as JSON. The entry of its message keeps the first text.
+   */
   text: string;
+  /** The message that a change names. `entry` is its number, or null if no earlier entry of this file is that message. */
+  target?: { entry: number | null; messageId: string };
+  /** With `ignored-change`: it is neither an edit nor a reaction, or its signer may not make it. */
+  ignoredFor?: "format" | "author";
   /** The date of the owner's order to erase it, in ISO 8601. */
   erasedAt?: string;
 }
@@ -172,7 +192,7 @@ export interface ExportReport {
   notProven: string[];
   /** The stream and the keys that the file names. Null if its header is unreadable. */
   subject: { streamId: string; providerKey: string; authority?: string; erasureKey?: string } | null;
-  /** The ids of the exported lanes. */
+  /** The ids of the exported lanes, without those of their edits and reactions. */
   lanes: string[] | "all";
   /** The period that the signatures cover. A null `from` is the start of the stream. A null `to` means no signed end. */
   period: { from: string | null; to: string | null };

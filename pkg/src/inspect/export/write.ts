@@ -7,7 +7,7 @@ import type { InspectModule } from "../inspect-glue.js";
 import { writeArchives, writePreludes } from "./archives.js";
 import { ExportAudit } from "./audit.js";
 import { resume } from "./earlier.js";
-import { copyOf } from "./format.js";
+import { copyOf, MAX_LANES } from "./format.js";
 import { Output } from "./output.js";
 import { headerOf } from "./selection.js";
 import type { ExportOptions, ExportReport } from "./types.js";
@@ -27,6 +27,7 @@ export async function exportEntries(
   try {
     const output = new Output(remuda, options, audit, writer);
     await output.claims();
+    if (header.lanes !== "all") header.lanes = [...new Set<string>([...header.lanes, ...JSON.parse(writer.lanes())])];
     const { after, signal } = options;
     if (after !== undefined) header.fromMs = await resume(wasm, writer, header, after, signal);
     await output.header(header);
@@ -54,6 +55,10 @@ function faultError(code: string, { after }: ExportOptions): RemudaError {
   if (code === "expired") {
     const meaning = "Records expired while they were exported. Try again, or choose a later `from`.";
     return new RemudaError({ code: "provider/cursor-too-old", remedy: "retry", meaning });
+  }
+  if (code === "too-many-lanes") {
+    const meaning = `An export lists at most ${MAX_LANES} lanes, and one with edits or reactions counts twice. Make several exports, or pass \`lanes: "all"\`.`;
+    return new RemudaError({ code: "client/invalid-argument", remedy: "fix-request", meaning });
   }
   if (code === "hidden") {
     const meaning = "The export needs old edits of a document. Use a grant with `readOldEdits`, as an admin has.";
