@@ -162,7 +162,7 @@ for (const kind of CLASSES) {
     const position = await post("pas");
     await edit(position, "pass");
     const before = await save();
-    await team.admin.erase(LANE, position);
+    await team.admin.erase(position);
     const report = await compare(await save(), before);
     expect(report.result).toBe("verified");
     expect(report.list.map(row)).toEqual(Array(2).fill("inspections erased"));

@@ -2,6 +2,7 @@
 
 use std::cell::{OnceCell, RefCell};
 use std::collections::BTreeSet;
+use std::future::Future;
 use std::rc::Rc;
 
 use ed25519_dalek::Signer;
@@ -87,6 +88,11 @@ impl Source {
         Rc::clone(&self.latest.borrow())
     }
 
+    /// Resolves once the endpoint has given another grant after this call.
+    pub fn next_answer(&self) -> impl Future<Output = ()> + Unpin + use<> {
+        self.answers.borrow_mut().next()
+    }
+
     pub fn authors(&self) -> Value {
         self.answer().authors.clone()
     }
@@ -100,6 +106,7 @@ impl Source {
     pub(super) async fn start(self: &Rc<Self>) -> Result<Remuda, Failure> {
         let answer = self.answer();
         let authors = Authors::of(self, answer.stream_id(), &self.route.keys.holder)?;
+        let lineage = answer.lineage().await?;
         if let Storage::Durable { database, user, .. } = &self.storage {
             let notes = Notes::open(database, user).await?;
             stored::save_answer(&notes, &answer).await?;
@@ -108,7 +115,7 @@ impl Source {
         }
         let remuda = self.open().await?;
         self.link.replace(remuda.link());
-        let member = Rc::new(Member::new(Rc::clone(self), authors, succession::has_formers(self).await?));
+        let member = Rc::new(Member::new(Rc::clone(self), authors, succession::has_formers(self).await?, lineage));
         remuda.admit(Rc::clone(&member));
         self.confirmation.member.replace(Rc::downgrade(&member));
         succession::join(&remuda, &member).await?;

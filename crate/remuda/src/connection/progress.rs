@@ -58,6 +58,8 @@ pub struct Reading {
     pub spec: SubscriptionSpec,
     pub start: Start,
     pub readers: usize,
+    /// False while its readers want only the stored items.
+    pub is_subscribed: bool,
     pub position: Position,
     pub failure: Option<Failure>,
     pub waiters: Waiters,
@@ -65,7 +67,15 @@ pub struct Reading {
 
 impl Reading {
     pub fn new(spec: SubscriptionSpec, start: Start) -> Self {
-        Self { spec, start, readers: 0, position: Position::default(), failure: None, waiters: Waiters::default() }
+        Self {
+            spec,
+            start,
+            readers: 0,
+            is_subscribed: false,
+            position: Position::default(),
+            failure: None,
+            waiters: Waiters::default(),
+        }
     }
 }
 
@@ -76,6 +86,8 @@ pub struct Progress {
     pub tickets: BTreeMap<Bytes32, oneshot::Sender<Result<Settled, Failure>>>,
     receipts: Receipts,
     pub outbox_waiters: Waiters,
+    #[cfg(feature = "access")]
+    pub connection_waiters: Waiters,
     pub network: Network,
     /// Whether the last request for a grant has failed. No session opens without one.
     lacks_access: bool,
@@ -110,6 +122,10 @@ impl Progress {
         if status.connection == Connection::Offline && self.listeners.status().connection != Connection::Offline {
             // These wait for the provider, and now give up.
             self.readings.values_mut().filter(|it| !it.position.is_caught_up).for_each(|it| it.waiters.wake());
+        }
+        #[cfg(feature = "access")]
+        if status.connection != self.listeners.status().connection {
+            self.connection_waiters.wake();
         }
         self.listeners.set_status(status);
     }
@@ -187,6 +203,8 @@ impl Progress {
         self.listeners.set_status(Status { connection: Connection::Closed, ..self.network.status });
         self.ended = Some(failure);
         self.wake_all();
+        #[cfg(feature = "access")]
+        self.connection_waiters.wake();
         self.tickets.clear();
         self.tasks = Tasks::default();
     }

@@ -1,29 +1,44 @@
 //! Keeps a list current: reads the lane forwards and backwards, and follows the outbox.
 
 use std::cell::{Cell, RefCell};
+use std::pin::pin;
+use std::rc::Rc;
 
-use futures_util::future::try_join3;
+use futures_util::future::{select, try_join3};
 use remuda_client::OpenedPayload;
 use remuda_position::{Boundary, PositionKey, Store};
+use remuda_web::network::Pause;
+use remuda_wire::range::StreamPoint;
 use remuda_wire::{Bytes32, Remedy};
 use serde::de::DeserializeOwned;
 
 use super::list::{End, List};
+use super::signal::Signal;
 use super::unsent::Unsent;
+use super::Skip;
 use crate::authors::Patience;
 use crate::connection::reader::Reader;
-use crate::connection::Waiters;
 use crate::turns::Turns;
-use crate::{Connection, Failure, ReadItem, Remuda, Start};
+use crate::{ErrorKind, Failure, ReadItem, Remuda, Start, SubscriptionSpec};
 
 /// The most records that one request for earlier ones may ask for.
 const MAX_PAGE: usize = 1_024;
 
+/// The start of a list after a position. Each earlier page is twice as long as the last.
+pub const NEAR_END: u32 = 16;
+
+/// Where a [`Follower::glance`] gets its records.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Origin {
+    Store,
+    /// It downloads those that the device lacks, and waits while offline.
+    Provider,
+}
+
 pub struct Follower<T> {
-    pub remuda: Remuda,
-    pub lane_id: Bytes32,
-    /// That lane, and the one that release 0.7.0 derived from the same name.
-    lanes: Vec<Bytes32>,
+    remuda: Remuda,
+    /// The lane, and the one that release 0.7.0 derived from the same name.
+    pub lanes: Vec<Bytes32>,
     reader: Reader,
     /// The number of latest messages that the list starts with. `None` starts at the oldest.
     last: Option<usize>,
@@ -33,62 +48,138 @@ pub struct Follower<T> {
     newest: Cell<Option<u64>>,
     /// The number of the oldest item that the list has, or of the first one that it will get.
     oldest: Cell<i64>,
-    /// Whether the list starts where the retained history does.
-    is_whole: Cell<bool>,
+    /// Whether it has read the oldest retained item.
+    has_oldest: Cell<bool>,
     /// The items that were read while the device lacked their certificates.
     unchecked: RefCell<Vec<(PositionKey, u64)>>,
     paging: Turns,
     pub has_earlier: Cell<bool>,
     pub is_caught_up: Cell<bool>,
-    pub failure: RefCell<Option<Failure>>,
-    /// Rises with each change.
-    pub version: Cell<u64>,
-    pub waiters: RefCell<Waiters>,
+    /// Whether the application sees the list.
+    is_shown: bool,
+    signal: Rc<Signal>,
 }
 
 impl<T: DeserializeOwned> Follower<T> {
-    pub fn new(remuda: Remuda, lane_id: Bytes32, last: Option<u32>) -> Result<Self, Failure> {
+    pub fn new(remuda: &Remuda, lane_id: Bytes32, last: Option<u32>, signal: &Rc<Signal>) -> Result<Self, Failure> {
+        Self::with(remuda, lane_id, last, Some(Rc::clone(signal)), Remuda::reader)
+    }
+
+    /// One look at the latest messages. It reports none of the records that it skips.
+    pub fn glance(remuda: &Remuda, lane_id: Bytes32, last: u32, origin: Origin) -> Result<Self, Failure> {
+        let open = match origin {
+            Origin::Store => Remuda::stored_reader,
+            Origin::Provider => Remuda::reader,
+        };
+        Self::with(remuda, lane_id, Some(last), None, open)
+    }
+
+    fn with(
+        remuda: &Remuda,
+        lane_id: Bytes32,
+        last: Option<u32>,
+        signal: Option<Rc<Signal>>,
+        open: fn(&Remuda, SubscriptionSpec, Start, u64) -> Reader,
+    ) -> Result<Self, Failure> {
         let user = remuda.own_author()?;
         let lanes = remuda.client().with_former_lanes(&[lane_id]);
         Ok(Self {
-            reader: remuda.reader(remuda.spec(&lanes)?, last.map_or(Start::First, Start::Last), 0),
-            remuda,
-            lane_id,
+            reader: open(remuda, remuda.spec(&lanes)?, last.map_or(Start::First, Start::Last), 0),
+            list: RefCell::new(List::new(user, remuda.lineage())),
+            remuda: remuda.clone(),
             lanes,
             last: last.map(|count| usize::try_from(count).unwrap_or(usize::MAX)),
-            list: RefCell::new(List::new(user)),
             unsent: RefCell::default(),
             newest: Cell::new(last.is_none().then_some(0)),
             oldest: Cell::new(1),
-            is_whole: Cell::new(false),
+            has_oldest: Cell::new(false),
             unchecked: RefCell::default(),
             paging: Turns::default(),
             has_earlier: Cell::new(last.is_some()),
             is_caught_up: Cell::new(false),
-            failure: RefCell::default(),
-            version: Cell::new(0),
-            waiters: RefCell::default(),
+            is_shown: signal.is_some(),
+            signal: signal.unwrap_or_default(),
         })
     }
 
     /// Lists the stored messages. A device without any first waits for the provider's, unless it is offline.
-    pub async fn open(&self) -> Result<(), Failure> {
+    /// Returns whether it had stored ones.
+    pub async fn open(&self) -> Result<bool, Failure> {
+        let is_stored = self.last_item().await?.is_some();
+        if !is_stored {
+            self.until_settled().await?;
+        }
+        self.open_stored().await?;
+        Ok(is_stored)
+    }
+
+    pub async fn open_stored(&self) -> Result<(), Failure> {
         if self.last_item().await?.is_some() {
             self.start().await?;
-        } else {
-            self.until_settled().await?;
         }
         self.read_lane().await?;
         self.read_outbox().await
     }
 
+    /// Lists the latest messages, and earlier ones in pages of `count` while `lacks` says so.
+    /// Returns whether the device has all that this needs, through the point `end`.
+    pub async fn read_back(
+        &self,
+        origin: Origin,
+        end: StreamPoint,
+        count: usize,
+        lacks: impl Fn(&List<T>) -> bool,
+    ) -> Result<bool, Failure> {
+        if origin == Origin::Provider {
+            self.until_reached(end).await?;
+        }
+        let Some(boundary) = self.boundary().await? else { return Ok(false) };
+        self.start().await?;
+        while lacks(&self.list.borrow()) && self.has_earlier.get() && !self.is_whole() {
+            if origin == Origin::Provider {
+                self.load_earlier(count).await?;
+            } else if self.add_stored(count).await? == 0 && lacks(&self.list.borrow()) && !self.is_whole() {
+                return Ok(false);
+            }
+        }
+        // Online, the keys were renewed for a sealed record.
+        let is_sealed = self.list.borrow().skipped.iter().any(|it| it.reason == Skip::Sealed);
+        let awaits_key = is_sealed && self.remuda.is_offline();
+        Ok(boundary.end() >= Some(end) && self.unchecked.borrow().is_empty() && !awaits_key)
+    }
+
+    async fn until_reached(&self, end: StreamPoint) -> Result<(), Failure> {
+        for attempts in 0.. {
+            let changed = self.reader.changed();
+            self.reader.failure_past_gaps().map_or(Ok(()), Err)?;
+            if self.boundary().await?.and_then(|it| it.end()) >= Some(end) {
+                break;
+            }
+            // A position that passes no record of the lane wakes no reader.
+            select(changed, pin!(Pause::after(attempts).wait())).await;
+        }
+        Ok(())
+    }
+
+    /// Whether the lane may have unread records after this place.
+    pub fn lacks_after(&self, place: StreamPoint) -> bool {
+        let first = self.list.borrow().first_place;
+        self.has_earlier.get() && first.map_or(self.is_caught_up.get(), |first| first > place)
+    }
+
     /// Runs until the subscription or the connection ends.
-    pub async fn run(&self) {
+    pub async fn run(&self) -> Result<(), Failure> {
         let lane = async {
+            let mut failures = 0;
             loop {
                 let changed = self.reader.changed();
                 self.read_lane().await?;
-                changed.await;
+                if self.reader.is_caught_up() && !self.is_caught_up.get() {
+                    select(changed, pin!(Pause::after(failures).wait())).await;
+                    failures += 1;
+                } else {
+                    changed.await;
+                }
             }
         };
         let outbox = async {
@@ -99,15 +190,13 @@ impl<T: DeserializeOwned> Follower<T> {
                 changed.await;
             }
         };
-        let Err::<((), (), ()), _>(failure) = try_join3(lane, outbox, self.recheck()).await else { return };
-        self.failure.replace(Some(self.remuda.explain(self.remuda.ended().unwrap_or(failure)).await));
-        self.changed();
+        try_join3(lane, outbox, self.recheck()).await.map(|((), (), ())| ())
     }
 
     /// Judges the unchecked items once the endpoint gives their certificates.
     async fn recheck(&self) -> Result<(), Failure> {
         loop {
-            let changed = self.waiters.borrow_mut().next();
+            let changed = self.signal.next();
             let Some((key, number)) = self.unchecked.borrow_mut().pop() else {
                 changed.await;
                 continue;
@@ -140,14 +229,14 @@ impl<T: DeserializeOwned> Follower<T> {
         }
         let _turn = self.paging.take().await;
         let mut added = self.add_stored(count).await?;
-        if self.is_whole.get() {
+        if self.is_whole() {
             self.has_earlier.set(false);
             self.changed();
         } else if added < count {
             self.until_settled().await?;
             match self.add_fetched(count, &mut added).await {
                 // A connected caller takes a short page for the start of the history.
-                Err(failure) if added > 0 && failure.remedy == Remedy::Retry && self.is_offline() => {}
+                Err(failure) if added > 0 && failure.remedy == Remedy::Retry && self.remuda.is_offline() => {}
                 Err(failure) => return Err(failure),
                 Ok(()) if added < count => {
                     self.has_earlier.set(false);
@@ -160,7 +249,7 @@ impl<T: DeserializeOwned> Follower<T> {
     }
 
     /// Adds the stored items, and fails after them if the subscription has.
-    async fn read_lane(&self) -> Result<(), Failure> {
+    pub async fn read_lane(&self) -> Result<(), Failure> {
         let (is_caught_up, failure) = (self.reader.is_caught_up(), self.reader.failure_past_gaps());
         if is_caught_up && self.newest.get().is_none() {
             self.start().await?;
@@ -172,8 +261,7 @@ impl<T: DeserializeOwned> Follower<T> {
             page.iter().for_each(|item| self.list.borrow_mut().add(item, End::Newest));
             self.changed();
         }
-        if is_caught_up && !self.is_caught_up.get() {
-            self.fill().await;
+        if is_caught_up && !self.is_caught_up.get() && self.fill().await? {
             self.is_caught_up.set(true);
             self.changed();
         }
@@ -187,15 +275,48 @@ impl<T: DeserializeOwned> Follower<T> {
         let last_item = self.last_item().await?.unwrap_or(0);
         self.newest.set(Some(last_item));
         self.oldest.set(last_item.cast_signed() + 1);
-        self.add_stored(count).await.map(drop)
+        for count in page_sizes(count) {
+            if self.add_stored(count).await? < count || !self.has_after() {
+                break;
+            }
+        }
+        Ok(())
     }
 
     /// Skipped records take places among the latest ones, and an earlier list may have stored fewer.
-    async fn fill(&self) {
-        let missing = self.last.unwrap_or(0).saturating_sub(self.list.borrow().count());
+    /// Returns false if it must be called again.
+    async fn fill(&self) -> Result<bool, Failure> {
+        let last = self.last.unwrap_or(0);
+        if self.has_after() {
+            return self.reach_start(last).await;
+        }
+        let missing = last.saturating_sub(self.list.borrow().count());
         if let Err(failure) = self.load_earlier(missing).await {
             self.remuda.link().report(failure);
         }
+        Ok(true)
+    }
+
+    async fn reach_start(&self, first_page: usize) -> Result<bool, Failure> {
+        for count in page_sizes(first_page).take_while(|_| self.has_earlier.get()) {
+            match self.load_earlier(count).await {
+                Err(failure) if may_pass(&failure) => return Ok(false),
+                outcome => drop(outcome?),
+            }
+        }
+        if !self.list.borrow().range.has_start() {
+            self.list.borrow_mut().note_gap();
+        }
+        Ok(true)
+    }
+
+    fn has_after(&self) -> bool {
+        self.list.borrow().range.after.is_some()
+    }
+
+    /// Whether the list starts where the retained history or its range does.
+    fn is_whole(&self) -> bool {
+        self.has_oldest.get() || self.list.borrow().range.has_start()
     }
 
     async fn add_fetched(&self, count: usize, added: &mut usize) -> Result<(), Failure> {
@@ -203,10 +324,14 @@ impl<T: DeserializeOwned> Follower<T> {
         if self.reader.is_caught_up() && self.last_item().await?.is_none() {
             return Ok(());
         }
-        while *added < count && !self.is_whole.get() {
-            let records = u32::try_from(MAX_PAGE.min(count - *added)).unwrap_or(u32::MAX);
-            let has_more = self.reader.load_earlier(records).await?;
-            *added += self.add_stored(count - *added).await?;
+        // Pages grow while they have no message of the list.
+        let mut least = 0;
+        while *added < count && !self.is_whole() {
+            let records = (count - *added).max(least).min(MAX_PAGE);
+            let has_more = self.reader.load_earlier(u32::try_from(records).unwrap_or(u32::MAX)).await?;
+            let found = self.add_stored(count - *added).await?;
+            *added += found;
+            least = if found == 0 { 2 * records } else { 0 };
             if !has_more {
                 break;
             }
@@ -215,9 +340,9 @@ impl<T: DeserializeOwned> Follower<T> {
     }
 
     /// Adds up to `count` stored messages before the oldest, and returns their number.
-    async fn add_stored(&self, count: usize) -> Result<usize, Failure> {
+    pub async fn add_stored(&self, count: usize) -> Result<usize, Failure> {
         let mut added = 0;
-        while added < count && !self.is_whole.get() {
+        while added < count && !self.is_whole() {
             let page = self.next_stored(MAX_PAGE.min(count - added)).await?;
             if page.is_empty() {
                 break;
@@ -242,7 +367,7 @@ impl<T: DeserializeOwned> Follower<T> {
             self.oldest.set(*number);
             self.note_unchecked(if *number > 0 { self.reader.key } else { self.reader.key.earlier() }, item);
         }
-        self.is_whole.set(found.is_whole(count));
+        self.has_oldest.set(found.is_whole(count));
         Ok(found.items)
     }
 
@@ -258,11 +383,11 @@ impl<T: DeserializeOwned> Follower<T> {
     }
 
     /// A record can overtake its key, which then comes with the next grant. Returns whether it has asked for one.
-    async fn renews_keys(&self, items: impl Iterator<Item = &ReadItem>) -> Result<bool, Failure> {
+    pub async fn renews_keys(&self, items: impl Iterator<Item = &ReadItem>) -> Result<bool, Failure> {
         let client = self.remuda.client();
         let newest_key = client.keyring().and_then(|keyring| keyring.generations().next_back());
         let sealed = items.filter(|item| item.opened == OpenedPayload::Sealed).filter_map(ReadItem::record);
-        if self.is_offline() || sealed.map(|(header, _)| header.encryption_generation).max() <= newest_key {
+        if self.remuda.is_offline() || sealed.map(|(header, _)| header.encryption_generation).max() <= newest_key {
             return Ok(false);
         }
         client.renew_grant().await.map(|_| true)
@@ -273,11 +398,11 @@ impl<T: DeserializeOwned> Follower<T> {
     }
 
     /// Waits until the subscription has caught up, or cannot now.
-    async fn until_settled(&self) -> Result<(), Failure> {
+    pub async fn until_settled(&self) -> Result<(), Failure> {
         loop {
             let changed = self.reader.changed();
             self.reader.failure_past_gaps().map_or(Ok(()), Err)?;
-            if self.reader.is_caught_up() || self.is_offline() {
+            if self.reader.is_caught_up() || self.remuda.is_offline() {
                 return Ok(());
             }
             changed.await;
@@ -285,19 +410,27 @@ impl<T: DeserializeOwned> Follower<T> {
     }
 
     /// `None` before the subscription has a position.
-    async fn last_item(&self) -> Result<Option<u64>, Failure> {
+    async fn boundary(&self) -> Result<Option<Boundary>, Failure> {
         let key = self.reader.key;
-        Ok(self.remuda.client().store.load(key).await?.map(|stored| Boundary::stored(key, stored).last_item()))
+        Ok(self.remuda.client().store.load(key).await?.map(|stored| Boundary::stored(key, stored)))
     }
 
-    fn is_offline(&self) -> bool {
-        self.remuda.status().connection == Connection::Offline
+    async fn last_item(&self) -> Result<Option<u64>, Failure> {
+        Ok(self.boundary().await?.map(|boundary| boundary.last_item()))
     }
 
     fn changed(&self) {
         let reports = std::mem::take(&mut self.list.borrow_mut().reports);
-        reports.into_iter().for_each(|failure| self.remuda.link().report(failure));
-        self.version.set(self.version.get() + 1);
-        self.waiters.borrow_mut().wake();
+        reports.into_iter().filter(|_| self.is_shown).for_each(|failure| self.remuda.link().report(failure));
+        self.signal.raise();
     }
+}
+
+fn page_sizes(first: usize) -> impl Iterator<Item = usize> {
+    std::iter::successors(Some(first), |count| Some(MAX_PAGE.min(2 * count)))
+}
+
+/// Whether the same read may succeed later.
+pub fn may_pass(failure: &Failure) -> bool {
+    failure.remedy == Remedy::Retry || matches!(failure.kind(), ErrorKind::Offline | ErrorKind::OutcomeUnknown)
 }

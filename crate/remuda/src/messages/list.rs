@@ -1,6 +1,7 @@
 //! The entries of one list. It does no I/O.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::rc::Rc;
 
 use remuda_position::outbox::{OutboxEntry, OutboxState};
 use remuda_wire::erasure::{Order, Target};
@@ -9,9 +10,10 @@ use remuda_wire::record::RecordId;
 use remuda_wire::{Bytes32, Remedy};
 use serde::de::DeserializeOwned;
 
+use super::range::Range;
 use super::unsent::{Change, Content};
-use super::{date_of, Skip};
-use crate::{Failure, ReadItem};
+use super::{date_of, position, Lineage, Skip};
+use crate::{Authorship, Failure, ReadItem};
 
 /// A message of the lane, or one that the user has appended and the lane does not show yet.
 #[derive(Clone, Debug, PartialEq)]
@@ -19,20 +21,46 @@ use crate::{Failure, ReadItem};
 pub struct Entry<T> {
     /// Unique in the list, and the same before and after the confirmation.
     pub key: String,
-    /// The id that its writer has chosen. Another message can name it, for instance to edit it.
+    /// The id that its writer has chosen. Another message can name it, for instance in a reply.
     pub id: Bytes32,
     /// The user who signed it. `None` on a stream without authors, for the owner, and while the author cannot be checked.
     pub author: Option<String>,
-    /// The message.
+    /// Whether the stream's owner has signed it.
+    pub is_owner: bool,
+    /// The message, as last edited.
     pub data: T,
     /// By the writer's clock, in milliseconds since 1970.
     pub created_at_ms: u64,
-    /// How far it has come.
+    /// The date of the edit that gives `data`.
+    pub edited_at_ms: Option<u64>,
+    /// In the order in which they came.
+    pub reactions: Vec<Reaction>,
+    /// How far it has come, with the user's edits and reactions.
     pub state: State,
     /// Its lane.
     pub lane_id: Bytes32,
     /// Its place in the stream, once it is confirmed.
     pub record_id: Option<RecordId>,
+    /// Its name once it is confirmed, the same on every device and after a recovery. A later message has a greater one.
+    ///
+    /// Retries and refused records that directly follow the message add an end to it, so that they count as read.
+    pub position: Option<String>,
+}
+
+impl<T> Entry<T> {
+    pub(super) fn place(&self) -> Option<StreamPoint> {
+        self.record_id.map(StreamPoint::before)
+    }
+}
+
+/// One text with which users have reacted to an [`Entry`].
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Reaction {
+    /// Usually an emoji.
+    pub reaction: String,
+    /// In the order in which they reacted.
+    pub users: Vec<String>,
 }
 
 /// How far an [`Entry`] has come.
@@ -54,6 +82,8 @@ pub struct Skipped {
     pub reason: Skip,
     /// Its place in the stream. A gap has none.
     pub record_id: Option<RecordId>,
+    /// The position of its record. A gap has none.
+    pub position: Option<String>,
     lane_id: Option<Bytes32>,
 }
 
@@ -67,26 +97,42 @@ pub enum End {
 pub struct List<T> {
     /// The author of the outbox's entries.
     user: Option<String>,
+    lineage: Rc<Lineage>,
+    pub range: Range,
     read: VecDeque<Entry<T>>,
+    /// Whether the newest item that is not hidden is the last entry. `None` before the first such item.
+    ends_with_entry: Option<bool>,
+    /// The position of the last of the hidden records with which the read items start.
+    leading_hidden: Option<String>,
     /// The authors of the read entries, by their first keys.
     authors: BTreeMap<String, Vec<Option<String>>>,
     /// The entries of the outbox, by their numbers.
     own: BTreeMap<u64, Entry<T>>,
     /// The point after the newest record that was read, also if that is no message.
     passed: StreamPoint,
+    /// The place of the oldest such record.
+    pub first_place: Option<StreamPoint>,
+    /// The erasure orders that it has met.
+    pub orders: Vec<Order>,
     pub skipped: Vec<Skipped>,
     /// The failures that the application should hear of.
     pub reports: Vec<Failure>,
 }
 
 impl<T: DeserializeOwned> List<T> {
-    pub fn new(user: Option<String>) -> Self {
+    pub fn new(user: Option<String>, lineage: Rc<Lineage>) -> Self {
         Self {
             user,
+            lineage,
+            ends_with_entry: None,
+            leading_hidden: None,
+            range: Range::default(),
             read: VecDeque::new(),
             authors: BTreeMap::new(),
             own: BTreeMap::new(),
             passed: StreamPoint::START,
+            first_place: None,
+            orders: Vec::new(),
             skipped: Vec::new(),
             reports: Vec::new(),
         }
@@ -95,6 +141,14 @@ impl<T: DeserializeOwned> List<T> {
     /// The number of messages that were read from the lane.
     pub fn count(&self) -> usize {
         self.read.len()
+    }
+
+    pub fn oldest_place(&self) -> Option<StreamPoint> {
+        self.read.front()?.place()
+    }
+
+    pub fn take_last(&mut self) -> Option<Entry<T>> {
+        self.read.pop_back()
     }
 
     /// The read messages, and then the user's others.
@@ -112,31 +166,109 @@ impl<T: DeserializeOwned> List<T> {
 
     pub fn add(&mut self, item: &ReadItem, end: End) {
         self.passed = self.passed.max(item.end().unwrap_or(StreamPoint::START));
+        let place = item.stored.record().map(|(id, ..)| StreamPoint::before(id));
+        self.first_place = self.first_place.into_iter().chain(place).min();
         self.drop_passed();
         if let Some(order) = item.stored.erasure_order() {
-            return self.erase(&order);
+            self.erase(&order);
+            self.orders.push(order);
         }
-        if item.is_repeat {
+        if !self.fits(item, end) {
             return;
         }
-        match Skip::of(item).map_or_else(|| decode(item), Err) {
-            Ok(Some(entry)) => self.show(entry, end),
-            Ok(None) => {}
-            Err(reason) => self.skip(reason, item),
+        let before = self.count();
+        if !item.is_repeat {
+            match self.decode(item) {
+                Ok(Some(entry)) => self.show(entry, end),
+                Ok(None) => {}
+                Err(reason) => self.skip(reason, item),
+            }
         }
+        if item.is_repeat || Skip::of(item) == Some(Skip::Author) {
+            self.note_hidden(item, end);
+        } else {
+            self.note_visible(self.count() > before, end);
+        }
+    }
+
+    fn fits(&mut self, item: &ReadItem, end: End) -> bool {
+        let is_bounded = self.range.after.is_some() || self.range.through.is_some();
+        let position = is_bounded.then(|| self.lineage.position_of(item)).flatten();
+        let fit = self.range.fit(position.as_deref(), end);
+        if fit.is_first {
+            self.read.clear();
+            self.authors.clear();
+            self.skipped.clear();
+            (self.ends_with_entry, self.leading_hidden) = (None, None);
+        }
+        fit.is_within
+    }
+
+    /// The retained history has ended before the start of the range.
+    pub fn note_gap(&mut self) {
+        self.reports.extend(report_of(&Skip::Gap));
+        self.skipped.push(Skipped { reason: Skip::Gap, record_id: None, position: None, lane_id: None });
+    }
+
+    /// Whether it has read the record at this position, also if that is no message.
+    pub fn has_record(&self, wanted: &str) -> bool {
+        let positions = self.read.iter().map(|it| &it.position).chain(self.skipped.iter().map(|it| &it.position));
+        positions.flatten().any(|it| position::of_record(it) == wanted)
+    }
+
+    /// The position of a message ends with that of the last hidden record which directly follows it.
+    fn note_hidden(&mut self, item: &ReadItem, end: End) {
+        let hidden = self.lineage.position_of(item);
+        match (end, self.ends_with_entry) {
+            (End::Oldest, _) => self.leading_hidden = self.leading_hidden.take().or(hidden),
+            (End::Newest, None) => self.leading_hidden = hidden,
+            (End::Newest, Some(true)) => extend_position(self.read.back_mut(), hidden),
+            (End::Newest, Some(false)) => {}
+        }
+    }
+
+    fn note_visible(&mut self, is_entry: bool, end: End) {
+        if end == End::Newest || self.ends_with_entry.is_none() {
+            self.ends_with_entry = Some(is_entry);
+        }
+        if end == End::Oldest {
+            extend_position(self.read.front_mut().filter(|_| is_entry), self.leading_hidden.take());
+        }
+    }
+
+    /// `None` for an item that is no application record.
+    fn decode(&self, item: &ReadItem) -> Result<Option<Entry<T>>, Skip> {
+        Skip::of(item).map_or(Ok(()), Err)?;
+        let content = item.subject().and(item.content());
+        let (Some((record_id, _, header, _)), Some(content)) = (item.stored.record(), content) else { return Ok(None) };
+        let verdict = item.verdict.as_ref();
+        Ok(Some(Entry {
+            key: key_of(header.client_message_id, item.fingerprint),
+            id: header.client_message_id,
+            author: verdict.and_then(|it| it.author()).map(str::to_owned),
+            is_owner: verdict.is_some_and(|it| it.authorship == Some(Authorship::Owner)),
+            data: serde_json::from_slice(content).map_err(|error| Skip::Invalid(error.to_string()))?,
+            created_at_ms: date_of(header, verdict.and_then(|it| it.signed_at_ms)),
+            edited_at_ms: None,
+            reactions: Vec::new(),
+            state: State::Confirmed,
+            lane_id: header.lane_id,
+            record_id: Some(record_id),
+            position: self.lineage.position_of(item),
+        }))
     }
 
     /// Takes an item again, whose author could not be checked when it was added.
     pub fn recheck(&mut self, item: &ReadItem) {
         let record_id = item.stored.record().map(|(id, ..)| id);
         let Some(at) = self.read.iter().position(|entry| entry.record_id == record_id) else { return };
-        let checked = Skip::of(item).map_or_else(|| decode::<T>(item), Err);
-        match checked {
-            Ok(Some(Entry { key, author, created_at_ms, .. })) if !item.is_repeat => {
+        match self.decode(item) {
+            Ok(Some(Entry { key, author, is_owner, created_at_ms, .. })) if !item.is_repeat => {
                 let authors = self.authors.entry(key).or_default();
                 if author.is_none() || !authors.contains(&author) {
                     authors.push(author.clone());
-                    (self.read[at].author, self.read[at].created_at_ms) = (author, created_at_ms);
+                    let entry = &mut self.read[at];
+                    (entry.author, entry.is_owner, entry.created_at_ms) = (author, is_owner, created_at_ms);
                     return;
                 }
             }
@@ -149,7 +281,7 @@ impl<T: DeserializeOwned> List<T> {
     fn skip(&mut self, reason: Skip, item: &ReadItem) {
         let (record_id, lane_id) = item.stored.record().map(|(id, _, header, _)| (id, header.lane_id)).unzip();
         self.reports.extend(report_of(&reason));
-        self.skipped.push(Skipped { reason, record_id, lane_id });
+        self.skipped.push(Skipped { reason, record_id, position: self.lineage.position_of(item), lane_id });
     }
 
     /// A reader that pages backwards can meet the original of a message whose copy it shows.
@@ -169,7 +301,7 @@ impl<T: DeserializeOwned> List<T> {
     }
 
     /// Leaves the list as a new reader would have it.
-    fn erase(&mut self, order: &Order) {
+    pub fn erase(&mut self, order: &Order) {
         let is_erased = |id: Option<RecordId>, lane_id: Option<Bytes32>| {
             id.filter(|_| lane_id == Some(order.lane_id)).map(StreamPoint::before).is_some_and(|place| {
                 match &order.target {
@@ -183,12 +315,20 @@ impl<T: DeserializeOwned> List<T> {
             skipped.reason = Skip::Erased;
         }
         let erased = self.read.iter().filter(|it| is_erased(it.record_id, Some(it.lane_id)));
-        let lane_id = Some(order.lane_id);
-        self.skipped.extend(erased.map(|it| Skipped { reason: Skip::Erased, record_id: it.record_id, lane_id }));
+        self.skipped.extend(erased.map(|it| Skipped {
+            reason: Skip::Erased,
+            record_id: it.record_id,
+            position: it.position.as_deref().map(|it| position::of_record(it).to_owned()),
+            lane_id: Some(order.lane_id),
+        }));
         self.read.retain(|it| !is_erased(it.record_id, Some(it.lane_id)));
     }
 
+    /// A list that ends at a position shows no unsent message.
     pub fn apply(&mut self, change: Change<'_>) {
+        if self.range.through.is_some() {
+            return;
+        }
         match change {
             Change::Open((_, entry), Some(content)) => self.list_own(entry, content),
             Change::Open((_, entry), None) if entry.state.is_ended() => self.reports.push(lost_key()),
@@ -196,6 +336,7 @@ impl<T: DeserializeOwned> List<T> {
             Change::Durable((_, entry)) => {
                 if let (Some(own), OutboxState::Durable(durable)) = (self.own.get_mut(&entry.number), &entry.state) {
                     (own.state, own.record_id) = (State::Confirmed, Some(durable.record_id));
+                    own.position = Some(self.lineage.position(durable.record_id, &own.id));
                 }
                 self.drop_passed();
             }
@@ -212,7 +353,20 @@ impl<T: DeserializeOwned> List<T> {
         };
         let (id, author) = (entry.request.client_message_id, self.user.clone());
         let (key, lane_id) = (key_of(id, fingerprint), entry.request.lane_id);
-        let own = Entry { key, id, author, data, created_at_ms, state, lane_id, record_id: None };
+        let own = Entry {
+            key,
+            id,
+            author,
+            is_owner: false,
+            data,
+            created_at_ms,
+            edited_at_ms: None,
+            reactions: Vec::new(),
+            state,
+            lane_id,
+            record_id: None,
+            position: None,
+        };
         self.own.insert(entry.number, own);
     }
 
@@ -221,23 +375,10 @@ impl<T: DeserializeOwned> List<T> {
     }
 }
 
-/// `None` for an item that is no application record.
-fn decode<T: DeserializeOwned>(item: &ReadItem) -> Result<Option<Entry<T>>, Skip> {
-    let (Some((record_id, _, header, _)), Some(content)) = (item.stored.record(), item.subject().and(item.content()))
-    else {
-        return Ok(None);
-    };
-    let verdict = item.verdict.as_ref();
-    Ok(Some(Entry {
-        key: key_of(header.client_message_id, item.fingerprint),
-        id: header.client_message_id,
-        author: verdict.and_then(|it| it.author()).map(str::to_owned),
-        data: serde_json::from_slice(content).map_err(|error| Skip::Invalid(error.to_string()))?,
-        created_at_ms: date_of(header, verdict.and_then(|it| it.signed_at_ms)),
-        state: State::Confirmed,
-        lane_id: header.lane_id,
-        record_id: Some(record_id),
-    }))
+fn extend_position<T>(entry: Option<&mut Entry<T>>, hidden: Option<String>) {
+    if let (Some(own), Some(hidden)) = (entry.and_then(|it| it.position.as_mut()), hidden) {
+        *own = [position::of_record(own), &hidden].concat();
+    }
 }
 
 fn key_of(id: Bytes32, fingerprint: u32) -> String {

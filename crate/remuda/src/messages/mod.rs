@@ -4,14 +4,36 @@
 //! of the outbox follow them.
 
 #[cfg(feature = "access")]
+mod change;
+#[cfg(feature = "access")]
+mod companions;
+#[cfg(feature = "access")]
+mod conversation;
+#[cfg(feature = "access")]
 mod follow;
 #[cfg(feature = "access")]
 mod handle;
 #[cfg(feature = "access")]
+mod inbox;
+#[cfg(feature = "access")]
+mod lineage;
+#[cfg(feature = "access")]
 mod list;
 #[cfg(feature = "access")]
 mod outbox;
+#[cfg(feature = "access")]
+mod poll;
+#[cfg(feature = "access")]
+pub(crate) mod position;
+#[cfg(feature = "access")]
+mod range;
 pub(crate) mod repeats;
+#[cfg(feature = "access")]
+mod request;
+#[cfg(feature = "access")]
+mod signal;
+#[cfg(feature = "access")]
+mod surroundings;
 #[cfg(all(test, feature = "access"))]
 mod tests;
 #[doc(hidden)]
@@ -22,11 +44,19 @@ use remuda_verify::authors::{date_in, Authorship};
 use remuda_wire::record::{RecordHeader, RecordKind};
 
 #[cfg(feature = "access")]
-pub use self::handle::{Messages, MessagesRequest};
+pub(crate) use self::companions::Companions;
 #[cfg(feature = "access")]
-pub use self::list::{Entry, Skipped, State};
+pub use self::handle::Messages;
+#[cfg(feature = "access")]
+pub use self::inbox::{Inbox, InboxRow};
+#[cfg(feature = "access")]
+pub(crate) use self::lineage::Lineage;
+#[cfg(feature = "access")]
+pub use self::list::{Entry, Reaction, Skipped, State};
 #[cfg(feature = "access")]
 pub(crate) use self::outbox::SharedOutbox;
+#[cfg(feature = "access")]
+pub use self::request::MessagesRequest;
 use crate::ReadItem;
 
 /// The reason why a list lacks something that may have been a message.

@@ -1,8 +1,10 @@
 //! The result of an audit, with the facts that its report puts into words.
 
+use remuda_wire::companion::{companion_of, is_companion};
 use remuda_wire::{Bytes32, Canonical};
 use serde_json::{json, Value};
 
+use super::companions::Changes;
 use super::comparison::{LateStart, Links};
 use super::damage::Damage;
 use super::format::{place, Header};
@@ -78,6 +80,7 @@ fn shortfalls(reader: &Reader, history: &History, lacks_files: bool) -> Vec<&'st
         ("sealed", reader.tally.sealed > 0),
         ("uncertified", reader.tally.uncertified > 0),
         ("unsigned-terms", reader.signers.is_some() && !reader.has_signed_terms()),
+        ("changes", !lanes_with(history, Changes::Lacking).is_empty()),
         ("files", lacks_files),
     ])
 }
@@ -89,7 +92,9 @@ fn coverage(reader: &Reader, history: &History) -> Value {
         let is_whole = is_from_genesis && history.span_of(Some(**lane_id)).is_some_and(|it| it.claimed_end().is_some());
         is_whole || coverage.unused.contains(lane_id)
     };
-    let empty = header.scope.lanes().unwrap_or_default().iter().filter(|it| !reader.tally.lanes.contains(it));
+    let has_entry =
+        |lane_id: &Bytes32| [*lane_id, companion_of(lane_id)].iter().any(|it| reader.tally.lanes.contains(it));
+    let empty = header.scope.lanes().unwrap_or_default().iter().filter(|it| !is_companion(it) && !has_entry(it));
     let (unused, others): (Vec<&Bytes32>, Vec<_>) = empty.partition(is_unused);
     let (quiet, unknown): (Vec<_>, Vec<_>) = others.into_iter().partition(|it| coverage.is_used(**it));
     let ids = |lanes: Vec<&Bytes32>| lanes.iter().map(ToString::to_string).collect::<Vec<_>>();
@@ -105,8 +110,16 @@ fn coverage(reader: &Reader, history: &History) -> Value {
         "isEndDated": coverage.spans.values().any(|span| span.end.is_some()),
         "hasClockStep": coverage.has_clock_step,
         "unusedLanes": ids(unused), "quietLanes": ids(quiet), "unknownLanes": ids(unknown),
+        "lanesLackingChanges": ids(lanes_with(history, Changes::Lacking)),
+        "lanesWithUnknownChanges": ids(lanes_with(history, Changes::Unknown)),
         "retained": retained(history, history), "preludes": reader.preludes.all().into_iter().map(of_prelude).collect::<Value>(),
     })
+}
+
+/// A stream without authors has no edits or reactions.
+fn lanes_with(history: &History, changes: Changes) -> Vec<&Bytes32> {
+    let listed = history.header.scope.lanes().filter(|_| history.header.authority.is_some()).unwrap_or_default();
+    listed.iter().filter(|it| history.changes_of(it) == changes).collect()
 }
 
 /// The batches from the start of `first` to the end of `last`, if those before them have expired.

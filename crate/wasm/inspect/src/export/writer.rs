@@ -7,8 +7,9 @@ use remuda_verify::authors::Envelope;
 use remuda_verify::secret::SecretBytes;
 use remuda_wire::archive::{HistoryPage, LaneBatch, SnapshotFile};
 use remuda_wire::audit::HeldObject;
-use remuda_wire::bound::MAX_BATCH_RECORDS;
+use remuda_wire::bound::{MAX_BATCH_RECORDS, MAX_PROOF_LANES_PER_SUBSCRIPTION};
 use remuda_wire::claim::{HeadClaim, MAX_HEADER_LANES};
+use remuda_wire::companion::companion_of;
 use remuda_wire::erasure::{Order, Target, MAX_PAGE_ORDERS};
 use remuda_wire::range::{RangeEnd, RangeEntry, RangePage, RangeQuery, RangeStart, StreamPoint};
 use remuda_wire::record::{RecordHeader, RecordKind};
@@ -34,6 +35,8 @@ const WITHHELD: Fault = Fault("client/history-withheld");
 const EXPIRED: Fault = Fault("expired");
 /// The grant does not get the old edits of a document.
 const HIDDEN: Fault = Fault("hidden");
+/// The lanes and their companions do not fit one range.
+const TOO_MANY_LANES: Fault = Fault("too-many-lanes");
 
 /// An export in progress. Its methods throw the code of a fault.
 #[wasm_bindgen]
@@ -43,6 +46,8 @@ pub struct ExportWriter {
     keys: BTreeMap<u64, SecretBytes>,
     /// The chains without a claim.
     unclaimed: Vec<Chain>,
+    /// The unlisted companions that may have a record. Their claims follow those of the chains.
+    unasked: Vec<Bytes32>,
     /// The claimed end of each chain that is still being read.
     open: BTreeMap<Chain, StreamPoint>,
     /// `None` after the last page.
@@ -75,7 +80,16 @@ impl ExportWriter {
     /// `header` is the JSON of the header frame, which the caller writes.
     #[wasm_bindgen(constructor)]
     pub fn new(header: &str) -> Result<Self, Fault> {
-        Ok(Self::selecting(Header::from_text(header)?))
+        let header = Header::from_text(header)?;
+        let listed = header.scope.lanes().filter(|_| header.authority.is_some()).unwrap_or_default();
+        let unasked = listed.iter().map(companion_of).filter(|it| !header.scope.contains(it)).collect();
+        Ok(Self { unasked, ..Self::selecting(header) })
+    }
+
+    /// The listed lanes and those of their companions that have a record, as JSON. Call it after the claims.
+    pub fn lanes(&self) -> String {
+        let listed = self.header.scope.lanes().unwrap_or_default();
+        json!(listed.iter().map(ToString::to_string).collect::<Vec<_>>()).to_string()
     }
 
     /// Begins a prelude for `lanes`, a JSON list of documents. Call it after the last page of the period.
@@ -119,14 +133,18 @@ impl ExportWriter {
     /// Whether the next query only asks for a claim.
     #[wasm_bindgen(js_name = needsClaim)]
     pub fn needs_claim(&self) -> bool {
-        !self.unclaimed.is_empty()
+        !self.unclaimed.is_empty() || !self.unasked.is_empty()
     }
 
     /// The next `RangeQuery`, if one is needed.
     pub fn query(&self) -> Option<Vec<u8>> {
         let (scope, start) = (self.header.scope.clone(), self.next.clone()?);
         let (scope, until, max_bytes) = if self.needs_claim() {
-            let lanes = self.unclaimed.iter().flatten().take(MAX_HEADER_LANES).copied().collect();
+            let lanes = if self.unclaimed.is_empty() {
+                self.unasked.iter().take(MAX_HEADER_LANES).copied().collect()
+            } else {
+                self.unclaimed.iter().flatten().take(MAX_HEADER_LANES).copied().collect()
+            };
             (scope_of(lanes).unwrap_or(scope), None, 0)
         } else {
             (scope, self.open.values().max().copied(), PAGE_BYTES)
@@ -136,13 +154,20 @@ impl ExportWriter {
 
     /// Takes the claim that answers the query.
     pub fn claim(&mut self, bytes: &[u8]) -> Result<(), Fault> {
-        let (claim, before) = (HeadClaim::from_bytes(bytes)?, self.unclaimed.len());
+        let (claim, before) = (HeadClaim::from_bytes(bytes)?, self.unclaimed.len() + self.unasked.len());
+        if self.unclaimed.is_empty() {
+            self.add_companions(&claim)?;
+            // The one chain of a fast stream has its claim, and its lane proofs show each companion.
+            if self.header.is_fast {
+                return WITHHELD.unless(self.unasked.len() < before);
+            }
+        }
         self.open.extend(self.header.heads(&claim));
         self.unclaimed.retain(|chain| !self.open.contains_key(chain));
         self.claims.update(bytes);
         self.latest_date_ms = self.latest_date_ms.min(latest_date_ms(claim.as_of_ms));
         self.write(Tag::Claim, &claim);
-        WITHHELD.unless(self.unclaimed.len() < before)
+        WITHHELD.unless(self.unclaimed.len() + self.unasked.len() < before)
     }
 
     /// Takes the page that answers the query.
@@ -283,6 +308,7 @@ impl ExportWriter {
     fn selecting(header: Header) -> Self {
         Self {
             unclaimed: header.chains(),
+            unasked: Vec::new(),
             header,
             keys: BTreeMap::new(),
             open: BTreeMap::new(),
@@ -301,6 +327,17 @@ impl ExportWriter {
             signers: BTreeSet::new(),
             output: Vec::new(),
         }
+    }
+
+    /// Selects the companions for which a claim names a record.
+    fn add_companions(&mut self, claim: &HeadClaim) -> Result<(), Fault> {
+        let mut lanes = self.header.scope.lanes().unwrap_or_default().to_vec();
+        let used = claim.lanes.iter().filter(|it| it.head > StreamPoint::START && self.unasked.contains(&it.lane_id));
+        lanes.extend(used.map(|it| it.lane_id));
+        TOO_MANY_LANES.unless(lanes.len() <= MAX_PROOF_LANES_PER_SUBSCRIPTION)?;
+        self.header.scope = scope_of(lanes).ok_or(Fault::MALFORMED)?;
+        self.unasked.retain(|lane_id| claim.lanes.iter().all(|it| it.lane_id != *lane_id));
+        Ok(())
     }
 
     fn continuation(&self, next: StreamPoint) -> Option<RangeStart> {

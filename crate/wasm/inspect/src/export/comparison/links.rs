@@ -2,6 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use remuda_wire::companion::is_companion;
+use remuda_wire::range::StreamPoint;
+use remuda_wire::Bytes32;
 use serde_json::{json, Value};
 
 use super::files::{File, Files};
@@ -143,16 +146,19 @@ fn through_older(files: &Files, all: &[File<'_>], links: &[Link], file: File<'_>
 /// Whether an export and the audited one have a lane that none of its successors has. That lane has a gap.
 fn lacks_lane(file: File<'_>, successors: &[File<'_>], audited: File<'_>) -> bool {
     let Some((old, new)) = file.export().zip(audited.export()) else { return false };
-    let (old, new) = (&old.history.header, &new.history.header);
-    if !old.has_signer_of(new) {
+    let (old, new) = (old.history, new.history);
+    if !old.header.has_signer_of(&new.header) {
         return false;
     }
-    let scopes: Vec<_> = successors.iter().filter_map(|it| it.export()).map(|it| &it.history.header.scope).collect();
-    let Some(lanes) = old.scope.lanes().or(new.scope.lanes()) else {
-        return scopes.iter().all(|scope| scope.lanes().is_some());
-    };
-    let mut common = lanes.iter().filter(|lane| old.scope.contains(lane) && new.scope.contains(lane));
-    common.any(|lane| !scopes.iter().any(|scope| scope.contains(lane)))
+    let successors: Vec<_> = successors.iter().filter_map(|it| it.export()).map(|it| it.history).collect();
+    let listed = [old.header.scope.lanes(), new.header.scope.lanes()];
+    if listed == [None, None] {
+        return successors.iter().all(|it| it.header.scope.lanes().is_some());
+    }
+    // An export that continues one without a companion has that companion from its genesis.
+    let is_whole = |lane: &Bytes32| is_companion(lane) && new.first_of(*lane) == StreamPoint::START;
+    let mut common = listed.into_iter().flatten().flatten().filter(|lane| old.has_lane(lane) && new.has_lane(lane));
+    common.any(|lane| !is_whole(lane) && !successors.iter().any(|it| it.has_lane(lane)))
 }
 
 /// The outcome with the lowest rank is reported. Among equal ones it is that of the nearest file.

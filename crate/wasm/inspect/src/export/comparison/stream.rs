@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use remuda_wire::companion::is_companion;
 use remuda_wire::range::StreamPoint;
 use remuda_wire::verdict::Contradiction;
 use remuda_wire::Bytes32;
@@ -81,10 +82,16 @@ fn join(earlier: Export<'_>, later: Export<'_>) -> Result<Outcome, Obstacle> {
     let last = last_of_chains(earlier.ledger.receipts.iter().filter(|(_, it)| is_in_reach(it)), has_lane_chains);
     let chains: BTreeSet<_> = old.coverage.spans.keys().chain(new.coverage.spans.keys()).collect();
     let mut joined = 0;
+    let mut implied = 0;
     let mut is_unjoined = false;
     let mut has_quiet_lane = false;
     for &chain in &chains {
-        let Some((old_span, new_span)) = old.span_of(*chain).zip(new.span_of(*chain)) else { continue };
+        let Some((old_span, new_span)) = old.span_of(*chain).zip(new.span_of(*chain)) else {
+            if let Some(companion) = chain.filter(is_companion) {
+                implied += usize::from(is_implied(earlier, later, companion)?);
+            }
+            continue;
+        };
         match last.get(chain) {
             Some((digest, _)) if later.ledger.receipts.contains_key(digest) => {}
             Some((_, receipt)) if receipt.after > new_span.first() => return Err(early_end(new)),
@@ -111,9 +118,21 @@ fn join(earlier: Export<'_>, later: Export<'_>) -> Result<Outcome, Obstacle> {
     Ok(Outcome::Continues {
         since_ms: old.end_ms().ok_or(Obstacle::Unended)?,
         made_ms: earlier.made_after_period_ms(),
-        is_partial: joined < chains.len(),
+        is_partial: joined + implied < chains.len(),
         late: 0,
     })
+}
+
+/// Whether a companion that only one of two exports lists leaves nothing unconfirmed.
+fn is_implied(earlier: Export<'_>, later: Export<'_>, companion: Bytes32) -> Result<bool, Obstacle> {
+    let (old, new) = (earlier.history, later.history);
+    let Some(span) = new.span_of(Some(companion)) else { return Ok(new.has_lane(&companion)) };
+    if old.has_lane(&companion) {
+        return if old.coverage.is_claimed(span.first()) { Ok(true) } else { Err(gap_before(new)) };
+    }
+    // The earlier export says nothing about the companion, so the later one must show that it had no record then.
+    let first = later.ledger.entries.iter().find(|it| it.lane_id == companion);
+    Ok(span.first() == StreamPoint::START && first.is_none_or(|it| !old.coverage.is_claimed(it.after)))
 }
 
 /// Only a signed end shows that the log or the period ends there.
@@ -177,7 +196,7 @@ fn first_difference(earlier: Export<'_>, later: Export<'_>, is_forked: bool) -> 
         let span = export.history.span_of(Some(entry.lane_id)).copied();
         // An order is an entry in a file that has it as erased, or that lacks the owner's key.
         let is_order = export.ledger.orders.contains(&entry.after);
-        let is_selected = export.history.header.scope.contains(&entry.lane_id) && !is_order;
+        let is_selected = export.history.has_lane(&entry.lane_id) && !is_order;
         span.filter(|span| is_selected && entry.after > span.first())
     };
     let is_due = |entry: &Entry, span: Span| {
