@@ -95,7 +95,9 @@ for (const kind of CLASSES) {
     expect(imports.inspect.csvLine(made.list[5])).toContain('"ignored-change of entry 2"');
     writeFileSync(join(world.folder, "chat.export"), made.file);
     const args = [join(PACKAGE, "bin/remuda.mjs"), "audit", "chat.export"];
-    expect(String(spawnSync(process.execPath, args, { cwd: world.folder }).stdout)).toMatch(/entry 3 in "inspections", by "ada".*, message-edit of entry 2\n/);
+    expect(String(spawnSync(process.execPath, args, { cwd: world.folder }).stdout)).toMatch(
+      /entry 3 in "inspections", by "ada".*, message-edit of entry 2\n/,
+    );
 
     const all = (names: string[]) => as("auditor", (auditor) => exported(imports, auditor, { lanes: "all", names }));
     expect((await all([LANE, "quiet"])).list.map(row)).toEqual(rows);
