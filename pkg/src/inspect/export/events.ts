@@ -66,6 +66,7 @@ export type Shortfall =
   | "sealed"
   | "uncertified"
   | "unsigned-terms"
+  | "changes"
   | "files";
 
 export interface Retained {
@@ -133,6 +134,9 @@ export interface Coverage extends Origin {
   unusedLanes: string[];
   quietLanes: string[];
   unknownLanes: string[];
+  /** The listed lanes whose edits and reactions the file lacks, and those of which it shows nothing. */
+  lanesLackingChanges: string[];
+  lanesWithUnknownChanges: string[];
   /** The documents whose edits from before the period are in the file. */
   preludes: (Origin & { lanes: string[] })[];
 }
