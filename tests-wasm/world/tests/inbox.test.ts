@@ -1,5 +1,6 @@
 /** The last message and the unread count of each lane, with marks that follow the user. */
 import { CLASSES, describeEntry, numbers, say, startDesk } from "../support/desk.js";
+import { renderHook } from "../support/react.js";
 import { MemoryState, refusal } from "../support/team.js";
 import { expect, test } from "../support/test.js";
 import { APP, type World } from "../support/world.js";
@@ -175,4 +176,31 @@ test("`fetchUnread` can use the marks of an inbox", async (world) => {
   const chat = await ben.messages("a");
   await (await chat.edit(inbox.rows[1].last, "edited")).durable;
   expect(await states("ada")).toEqual([false, true, false]);
+});
+
+test("the hooks follow an inbox whose lanes change, and edit a list around a message", async (world) => {
+  const { team } = await startDesk(world);
+  team.rights.ada = { mayErase: true };
+  const tab = team.device("ada").open();
+  const remuda = await tab.imports.remuda.connect("/access");
+  const positions = await say(remuda, "a", ...numbers(0, 89));
+  await say(await team.join("ben"), "b", "b1");
+  const inbox = renderHook(tab, ({ useInbox }, lanes: string[]) => useInbox(remuda, [...lanes]), ["a"]);
+  const shows = (wanted: string[]) => world.eventually(() => expect(describe(inbox.latest().rows)).toEqual(wanted));
+  await shows(["a 89 0"]);
+  inbox.render(["b", "c"]);
+  await shows(["b b1 1", "c - 0"]);
+  await inbox.latest().markRead("b");
+  await shows(["b b1 0", "c - 0"]);
+
+  const chat = renderHook(tab, ({ useMessages }) => useMessages(remuda, "a", { around: positions[0], unsent: true }));
+  const lists = (wanted: unknown[]) =>
+    world.eventually(() => expect(chat.latest().messages.map(({ data }) => data)).toEqual(wanted));
+  await lists(numbers(0, 25));
+  await chat.latest().edit(chat.latest().list[0], "first");
+  await chat.latest().erase(chat.latest().list[1]);
+  await lists(["first", ...numbers(2, 25)]);
+  await chat.latest().loadLater(100);
+  await lists(["first", ...numbers(2, 89)]);
+  expect([chat.latest().hasLater, chat.latest().error]).toEqual([false, null]);
 });
