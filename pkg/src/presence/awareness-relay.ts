@@ -2,19 +2,11 @@
 import type { Remuda } from "../cbqs/remuda.js";
 import { Link } from "../cbqs/store/link.js";
 import { RemudaError } from "../common/error.js";
-import { preloaded } from "../common/lazy.js";
 import type { Entry, SharedAwareness } from "./awareness.js";
 import type { Peer, Presence } from "./presence.js";
 
 /** Ids from here on stand for a holder key. No Yjs client has one. */
 const SUBSTITUTES = 2 ** 52;
-
-/** The first text needs no cursors, so this downloads with the client. */
-const loadRooms = preloaded(() =>
-  import("./documents.js").catch((thrown: unknown) => {
-    throw RemudaError.client("client/no-worker", String(thrown), thrown);
-  }),
-);
 
 export class Relay {
   /** Null if the connection carries no presence, and undefined until that is known. */
@@ -31,6 +23,7 @@ export class Relay {
   constructor(
     private readonly remuda: Remuda,
     private readonly awareness: SharedAwareness,
+    private readonly loadRooms: () => Promise<typeof import("./documents.js")>,
     private readonly onChange: (hasNewcomer: boolean) => void,
   ) {}
 
@@ -51,7 +44,7 @@ export class Relay {
     const { remuda } = this;
     const attempt = {};
     this.#joining = attempt;
-    const [isUsable, { joinLane }] = await Promise.all([Link.of(remuda).isUsable(), loadRooms()]);
+    const [isUsable, { joinLane }] = await Promise.all([Link.of(remuda).isUsable(), this.loadRooms()]);
     if (this.#joining !== attempt) return;
     if (!isUsable) this.leave();
     else if (!this.#room) {

@@ -12,6 +12,7 @@ import { noteDeparture, takeFarewells } from "../presence/departures.js";
 import { isRelayed } from "./edits.js";
 import type { Hub } from "./hub.js";
 import type { Link } from "./link.js";
+import { loadLate } from "./load-late.js";
 import { isOpened } from "./state.js";
 
 /** How often the own presence is checked, by the worker's clock. */
@@ -72,7 +73,7 @@ export class Members {
     exchanges.set(doc, (exchanges.get(doc) ?? new Set<Members>()).add(this));
     this.#room = Number.parseInt(link.lane.slice(0, 8), 16);
     this.#shared = new SharedAwareness(awareness, () => this.#announce());
-    this.#relay = new Relay(remuda, this.#shared, (hasNewcomer) => {
+    this.#relay = new Relay(remuda, this.#shared, loadLate, (hasNewcomer) => {
       // The newcomer may have missing history.
       if (hasNewcomer) this.#hasAsked = false;
       this.#greetLane();

@@ -11,8 +11,7 @@ import { Alarm, serialized } from "../common/scheduling.js";
 import type { Proof } from "../documents/coverage.js";
 import { noProgressError } from "../documents/error.js";
 import type { Link, Links } from "./link.js";
-import { Pass } from "./outline.js";
-import { ReplayProof } from "./replay-proof.js";
+import { loadLate } from "./load-late.js";
 import { isOrphaned } from "./state.js";
 
 /** A client that has opened more documents than this never replays recent records, and asks for compact answers. */
@@ -82,6 +81,7 @@ export class Prover {
     if (links.length === 0) return;
     // A replay meets the same fault, and reports it with its evidence.
     await this.#attempt(this.#passes, links, async (_, spend) => {
+      const { Pass } = await loadLate();
       const pass = new Pass(this.hub.archive, this.signal, (batches) => {
         spend(batches);
         return links.some(this.wantsOutline);
@@ -104,6 +104,7 @@ export class Prover {
     const links = empty ? [empty] : (asked.length > 0 ? asked : due).slice(0, MAX_LANES);
     if (links.length === 0) return;
     const error = await this.#attempt(this.#replays, links, async (stalled, spend) => {
+      const { ReplayProof } = await loadLate();
       const proof = new ReplayProof(this.hub, stalled, this.#wantsReplay, () => spend(1));
       await (empty ? proof.proveEmpty(empty) : proof.prove(links));
     });

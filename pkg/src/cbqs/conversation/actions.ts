@@ -1,7 +1,6 @@
 /** The calls that change one message, or read it. `Messages` and `useMessages` both offer them. */
 import type { Abortable } from "../../common/abort.js";
-import { RemudaError } from "../../common/error.js";
-import { preloaded } from "../../common/lazy.js";
+import { lateModule } from "../../common/late-module.js";
 import type { Erasure } from "../erasure-types.js";
 import type { Message, Parse } from "../message.js";
 import type { Remuda } from "../remuda.js";
@@ -42,12 +41,7 @@ export interface Chat<T> {
   parse: Parse<T> | undefined;
 }
 
-/** No page needs these calls for its first text, so they download with the client. */
-export const loadCalls = preloaded(() =>
-  import("./calls.js").catch((thrown: unknown) => {
-    throw RemudaError.client("client/no-worker", String(thrown), thrown);
-  }),
-);
+export const loadCalls = lateModule(() => import("./calls.js"));
 
 export function messageActions<T>(chat: Chat<T>): MessageActions<T> {
   return {

@@ -19,6 +19,7 @@ import { notAuthor, viewerError } from "./errors.js";
 import { Surroundings } from "./surroundings.js";
 
 export { readChanges } from "./change-loop.js";
+export { unsentChangesOf } from "./unsent-changes.js";
 
 /** A list around a position starts with this many messages on each side, and follows as many of the latest. */
 const AROUND = 25;
