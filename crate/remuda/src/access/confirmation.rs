@@ -72,6 +72,11 @@ impl Source {
         self.confirmation.page.borrow().is_some()
     }
 
+    /// `None` while the page knows its user. Otherwise it says whether the page follows a 401.
+    pub(super) fn held_after_refusal(&self) -> Option<bool> {
+        self.confirmation.page.borrow().as_ref().filter(|_| !self.knows_user()).map(|page| page.follows_refusal.get())
+    }
+
     /// Holds every later append. `is_refused` says that the page itself has got a 401.
     pub(super) async fn hold_appends(&self, is_refused: bool) -> Result<(), Failure> {
         let _turn = self.confirmation.changes.take().await;

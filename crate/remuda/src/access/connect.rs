@@ -100,6 +100,7 @@ impl Access {
         }
         remuda.link().spawn(Rc::clone(&source).watch_rights());
         remuda.link().spawn(Rc::clone(&source).watch_orders());
+        remuda.link().spawn(Rc::clone(&source).resume_erasures());
         remuda.link().spawn(source.watch_stream());
         Ok(remuda)
     }

@@ -116,7 +116,7 @@ pub async fn first_answer(route: &Route, last: Option<&LastUser>) -> Result<(Ans
 /// Refuses an answer that lacks the newest data key of this device.
 async fn ask(route: &Route, last: Option<&LastUser>) -> Result<Answer, Refused> {
     let stored = last.and_then(LastUser::answer);
-    let answer = route.ask(stored, false, &[], TIMEOUT_MS).await?;
+    let answer = route.ask(stored, false, None, TIMEOUT_MS).await?;
     let Some(last) = last else { return Ok(answer) };
     let mut known = answer.seat();
     known.newest_key = last.newest_key(&answer).await?;
@@ -124,7 +124,7 @@ async fn ask(route: &Route, last: Option<&LastUser>) -> Result<Answer, Refused> 
         return Ok(answer);
     }
     // Another tab may have stored that key while the answer was on its way.
-    let answer = route.ask(stored, false, &[], TIMEOUT_MS).await?;
+    let answer = route.ask(stored, false, None, TIMEOUT_MS).await?;
     match admit(&known, &answer.seat()) {
         Admission::RolledBack => Err(rolled_back().into()),
         _ => Ok(answer),

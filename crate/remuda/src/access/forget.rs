@@ -6,6 +6,7 @@ use remuda_web::IdbStore;
 use remuda_wire::grant::StreamGrant;
 
 use super::answer::Answer;
+use super::erase_requests::EraseRequest;
 use super::first_answer::LastUser;
 use super::marks::delete_marks;
 use super::refused::{stream_deleted, Refused};
@@ -38,6 +39,11 @@ impl Remains<'_> {
     pub async fn delete(&self) -> Result<(), Failure> {
         for grant in self.grants().await? {
             self.open(&grant).await?.remove_stream(grant.stream_id).await?;
+            for request in
+                EraseRequest::all(self.visits.notes).await?.iter().filter(|it| it.stream_id == grant.stream_id)
+            {
+                request.delete(self.visits.notes).await?;
+            }
             delete_marks(self.visits.notes, grant.stream_id).await?;
             stored::delete_answer(self.visits.notes, grant.stream_id).await?;
         }

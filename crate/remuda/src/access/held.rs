@@ -19,7 +19,7 @@ use super::answer::Answer;
 use super::refused::{disputed, user_changed};
 use super::sign_in::{has_ended, SignIn};
 use super::stored::parse;
-use super::{page, succession, Member};
+use super::{erase_requests, page, succession, Member};
 use crate::succession::Verdict;
 use crate::{random, Client, Failure};
 
@@ -89,6 +89,8 @@ pub struct HeldPage {
     writes: RefCell<Vec<oneshot::Receiver<()>>>,
     /// Whether the page has got a 401 that its note lacks.
     is_refused: Cell<bool>,
+    /// Whether it has ever got one, or has started after one.
+    pub follows_refusal: Cell<bool>,
     /// A browser without locks has none, and its other pages then judge this one as closed.
     _lock: Option<Lock>,
 }
@@ -110,12 +112,19 @@ impl HeldPage {
         };
         note.save(notes).await?;
         let id = PageId::new(note.id).map_err(|_| StoreError::Corrupt)?;
-        Ok(Self { id, writes: RefCell::default(), is_refused: Cell::new(false), _lock: lock })
+        Ok(Self {
+            id,
+            writes: RefCell::default(),
+            is_refused: Cell::new(false),
+            follows_refusal: Cell::new(follows_refusal),
+            _lock: lock,
+        })
     }
 
     /// A 401 casts no doubt on the appends before it, so only the next one changes the note.
     pub fn note_refusal(&self) {
         self.is_refused.set(true);
+        self.follows_refusal.set(true);
     }
 
     /// The hold of one append. Drop the second value once the append is stored.
@@ -182,7 +191,7 @@ pub async fn contest(notes: &Notes) -> Result<(), StoreError> {
     for note in PageNote::all(notes).await?.into_iter().filter(|note| !note.is_contested) {
         PageNote { is_contested: true, ..note }.save(notes).await?;
     }
-    Ok(())
+    erase_requests::contest(notes).await
 }
 
 /// Judges the appends of closed pages by a fresh answer. An open page judges its own.

@@ -5,7 +5,8 @@ use std::rc::Rc;
 
 use remuda_position::StoreError;
 use remuda_web::network::Pause;
-use remuda_wire::erasure::MAX_PAGE_ORDERS;
+use remuda_wire::companion::is_companion;
+use remuda_wire::erasure::{Target, MAX_PAGE_ORDERS};
 use remuda_wire::{object, Bytes32, Canonical};
 
 use super::Source;
@@ -53,7 +54,7 @@ impl Source {
         }
     }
 
-    async fn apply_new_orders(&self, known: &mut Option<Cursor>) -> Result<(), Failure> {
+    async fn apply_new_orders(self: &Rc<Self>, known: &mut Option<Cursor>) -> Result<(), Failure> {
         let answer = self.answer();
         let announced = answer.erasures();
         let Some(authority) = answer.authority.filter(|_| announced > 0) else { return Ok(()) };
@@ -68,15 +69,11 @@ impl Source {
         }
         // A restored provider gets its orders again, perhaps fewer and in another sequence.
         let start = if announced < stored.announced { START } else { stored };
-        let mut cursor = self.apply_orders_after(start, &authority).await?;
-        if cursor.listed < announced {
-            cursor = self.apply_orders_after(START, &authority).await?;
-        }
-        if cursor.listed < announced {
-            return Err(store_failure(&format!(
-                "it lists {} of the owner's {announced} erasure orders",
-                cursor.listed
-            )));
+        let mut lanes = BTreeSet::new();
+        let mut cursor = self.apply_announced(start, announced, &authority, &mut lanes).await?;
+        for lane_id in lanes {
+            let source = Rc::clone(self);
+            self.link().spawn(async move { source.report(source.erase_late_changes(lane_id).await) });
         }
         cursor.announced = announced;
         if let Some(notes) = self.notes.get() {
@@ -86,6 +83,36 @@ impl Source {
         Ok(())
     }
 
+    /// Applies the orders at once and in this tab, through the number that the endpoint has given with an erasure.
+    pub(super) async fn apply_orders_through(&self, announced: u64) -> Result<(), Failure> {
+        let answer = self.answer();
+        let authority = answer.authority.ok_or_else(|| super::invalid("authority"))?;
+        let stored = self.load_cursor(&[CURSOR, &answer.stream_id().0].concat()).await?;
+        let start = if announced < stored.announced { START } else { stored };
+        self.apply_announced(start, announced, &authority, &mut BTreeSet::new()).await.map(drop)
+    }
+
+    /// Adds the lanes whose messages the orders erase to `lanes`.
+    async fn apply_announced(
+        &self,
+        start: Cursor,
+        announced: u64,
+        authority: &Bytes32,
+        lanes: &mut BTreeSet<Bytes32>,
+    ) -> Result<Cursor, Failure> {
+        let mut cursor = self.apply_orders_after(start, authority, lanes).await?;
+        if cursor.listed < announced {
+            cursor = self.apply_orders_after(START, authority, lanes).await?;
+        }
+        if cursor.listed < announced {
+            return Err(store_failure(&format!(
+                "it lists {} of the owner's {announced} erasure orders",
+                cursor.listed
+            )));
+        }
+        Ok(cursor)
+    }
+
     async fn load_cursor(&self, key: &[u8]) -> Result<Cursor, StoreError> {
         let Some(notes) = self.notes.get() else { return Ok(START) };
         let Some(bytes) = notes.list(key).await?.pop() else { return Ok(START) };
@@ -93,7 +120,12 @@ impl Source {
     }
 
     /// Returns the cursor at the end of the list.
-    async fn apply_orders_after(&self, mut cursor: Cursor, authority: &Bytes32) -> Result<Cursor, Failure> {
+    async fn apply_orders_after(
+        &self,
+        mut cursor: Cursor,
+        authority: &Bytes32,
+        lanes: &mut BTreeSet<Bytes32>,
+    ) -> Result<Cursor, Failure> {
         let (link, mut passed) = (self.link(), BTreeSet::new());
         let client = link.client()?;
         while passed.insert(cursor.last) {
@@ -103,6 +135,8 @@ impl Source {
             for order in orders.iter() {
                 cursor.last = order.id();
                 cursor.listed += 1;
+                let erases_messages = matches!(order.target, Target::Records(_)) && !is_companion(&order.lane_id);
+                lanes.extend(erases_messages.then_some(order.lane_id));
             }
             if orders.len() < MAX_PAGE_ORDERS {
                 return Ok(cursor);

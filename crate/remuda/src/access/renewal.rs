@@ -24,7 +24,7 @@ const STREAM_CHECK_MS: u64 = 20_000;
 /// With a check and a renewal after it, a change of rights takes about a minute.
 const RIGHTS_CHECK_MS: u64 = 50_000;
 /// The pause between renewals stops growing after this many failures, at about 15 seconds.
-const MAX_DOUBLINGS: u32 = 5;
+pub(super) const MAX_DOUBLINGS: u32 = 5;
 /// The starts of the codes that a replaced stream can cause.
 const STREAM_FAILURES: [&str; 5] = [
     "provider/stream-",
@@ -51,7 +51,8 @@ impl From<Failure> for Failed {
 impl Source {
     /// Asks once for these certificates, and returns the `authors` of the answer. `Remedy::Retry` marks an outage.
     pub async fn look_up(self: &Rc<Self>, author_ids: &[CertificateId]) -> Result<Value, Failure> {
-        match self.ask(author_ids, LOOKUP_TIMEOUT_MS).await {
+        let ids = author_ids.iter().map(hex::encode).collect();
+        match self.ask(Some(("authorIds", ids)), LOOKUP_TIMEOUT_MS).await {
             Ok(answer) => Ok(answer.authors),
             Err(Failed::ForNow(failure) | Failed::ForGood(failure)) => Err(failure),
         }
@@ -62,7 +63,7 @@ impl Source {
         if !STREAM_FAILURES.iter().any(|start| failure.code.starts_with(start)) {
             return failure;
         }
-        match self.ask(&[], CHECK_TIMEOUT_MS).await {
+        match self.ask(None, CHECK_TIMEOUT_MS).await {
             Err(Failed::ForGood(end)) => end,
             _ => failure,
         }
@@ -110,7 +111,8 @@ impl Source {
                 Rc::clone(&self).renew_and_offer().await;
             }
             // The endpoint usually fails together with the provider, so its outage is not reported.
-            if !self.link().is_reachable() && matches!(self.ask(&[], CHECK_TIMEOUT_MS).await, Err(Failed::ForGood(_))) {
+            if !self.link().is_reachable() && matches!(self.ask(None, CHECK_TIMEOUT_MS).await, Err(Failed::ForGood(_)))
+            {
                 return;
             }
         }
@@ -141,7 +143,7 @@ impl Source {
 
     async fn renew_once(self: &Rc<Self>) -> Result<(), Failed> {
         let known = self.answer();
-        let mut answer = self.ask(&[], TIMEOUT_MS).await?;
+        let mut answer = self.ask(None, TIMEOUT_MS).await?;
         if admit(&known.seat(), &answer.seat()) == Admission::RolledBack {
             return Err(rolled_back().into());
         }
@@ -171,9 +173,9 @@ impl Source {
     }
 
     /// One request. Its answer is for this connection's user and stream.
-    async fn ask(self: &Rc<Self>, author_ids: &[CertificateId], timeout_ms: u64) -> Result<Answer, Failed> {
+    pub(super) async fn ask(self: &Rc<Self>, extra: Option<(&str, Value)>, timeout_ms: u64) -> Result<Answer, Failed> {
         let known = self.answer();
-        let answer = match self.route.ask(Some(&known), true, author_ids, timeout_ms).await {
+        let answer = match self.route.ask(Some(&known), true, extra, timeout_ms).await {
             Ok(answer) => answer,
             Err(refused) => return Err(self.handle_refusal(refused, &known).await),
         };

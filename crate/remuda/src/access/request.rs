@@ -4,7 +4,6 @@ use std::cell::{Cell, RefCell};
 use std::pin::pin;
 
 use futures_util::future::{select, Either};
-use remuda_verify::authors::CertificateId;
 use remuda_web::clock::{date_ms, now_ms, sleep_until};
 use remuda_web::fetch::{post_to_site, ExchangeLimits, HttpFault, SiteAnswer};
 use serde_json::{json, Value};
@@ -59,18 +58,18 @@ impl Route {
         self.retry_at_ms.get()
     }
 
-    /// Asks for an answer, with the certificates of `author_ids`. `stored` is the endpoint's last answer.
+    /// Asks for an answer, with one `extra` field in the request. `stored` is the endpoint's last answer.
     /// If the answer has fewer rights, it first has the endpoint revoke the stored grant.
     pub async fn ask(
         &self,
         stored: Option<&Answer>,
         is_renewal: bool,
-        author_ids: &[CertificateId],
+        extra: Option<(&str, Value)>,
         timeout_ms: u64,
     ) -> Result<Answer, Refused> {
         let mut fields = self.keys.request.clone();
-        if !author_ids.is_empty() {
-            fields["authorIds"] = author_ids.iter().map(hex::encode).collect();
+        if let Some((name, value)) = extra {
+            fields[name] = value;
         }
         if let Some(stored) = stored.filter(|_| is_renewal) {
             fields["renews"] = renewal_tag(stored).into();

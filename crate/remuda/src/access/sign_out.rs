@@ -8,12 +8,13 @@ use futures_util::future::{select, Either};
 use futures_util::StreamExt;
 use remuda_position::outbox::OutboxState;
 use remuda_position::StoreError;
-use remuda_web::{IdbStore, Sessions, SignOut};
+use remuda_web::{IdbStore, Notes, Sessions, SignOut};
 use remuda_wire::Remedy;
 use web_sys::wasm_bindgen::closure::Closure;
 use web_sys::wasm_bindgen::JsCast;
 use web_sys::{BroadcastChannel, MessageEvent};
 
+use super::erase_requests::EraseRequest;
 use crate::{Failure, Remuda, Storage, DATABASE};
 
 /// As [`Remuda::sign_out`], for a page without a connection. The default `database` is [`crate::DATABASE`].
@@ -58,7 +59,7 @@ impl Remuda {
         }
     }
 
-    /// Counts the appends and the queued sends of topics that [`Self::sign_out`] would delete.
+    /// Counts the appends, the waiting erasures and the queued sends of topics that [`Self::sign_out`] would delete.
     ///
     /// Failed appends count, but refused sends do not. A cancelled send counts until its group's queue passes it.
     ///
@@ -85,7 +86,8 @@ impl Remuda {
 
 async fn count_stored(database: &str, user: &str) -> Result<usize, StoreError> {
     let appends = IdbStore::unsent_lanes(database, user).await?.len();
-    Ok(appends + IdbStore::count_sends(database, user).await?)
+    let erasures = EraseRequest::all(&Notes::open(database, user).await?).await?.len();
+    Ok(appends + erasures + IdbStore::count_sends(database, user).await?)
 }
 
 fn channel(database: &str) -> Result<BroadcastChannel, StoreError> {

@@ -59,6 +59,11 @@ impl Link {
         self.client.upgrade().ok_or_else(closed)
     }
 
+    /// As [`Remuda::outbox_changed`].
+    pub fn outbox_changed(&self) -> impl Future<Output = ()> + Unpin + use<> {
+        self.progress.borrow_mut().outbox_waiters.next()
+    }
+
     /// Whether the provider could tell this client of a change now.
     pub fn is_reachable(&self) -> bool {
         self.progress.borrow().network.is_reachable

@@ -2,13 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use remuda_wire::Remedy;
+use remuda_position::outbox::OutboxEntry;
+use remuda_wire::{Bytes32, Remedy};
 use serde::de::DeserializeOwned;
 use serde::Deserialize;
 use serde_json::{json, Value};
 
-use super::{position, Entry, Reaction, State};
-use crate::Failure;
+use super::{position, unsent, Entry, Reaction, State};
+use crate::{Client, Failure};
 
 /// In UTF-16 code units, as JavaScript counts.
 const MAX_REACTION_LENGTH: usize = 64;
@@ -51,6 +52,20 @@ fn parse(mut json: Value) -> Option<Change> {
     }
     let reaction = json["reaction"].as_str().filter(|it| is_reaction(it))?.to_owned();
     Some(Change { message, content: Content::Reaction { reaction, is_on: json["isOn"].as_bool()? } })
+}
+
+impl Change {
+    /// The id of its message.
+    pub fn message_id(&self) -> &str {
+        &self.message.id
+    }
+}
+
+/// Takes an entry of a companion lane on a stream with authors.
+pub fn is_change_of(client: &Client, entry: &OutboxEntry, message_id: Bytes32) -> bool {
+    let content = unsent::open(entry, client.keyring().as_deref(), true);
+    let change = content.and_then(|it| serde_json::from_slice::<Change>(&it.bytes).ok());
+    change.is_some_and(|it| it.message.id == message_id.to_string())
 }
 
 fn is_reaction(text: &str) -> bool {
@@ -187,8 +202,6 @@ fn in_order<T>(numbered: impl Iterator<Item = (usize, T)>) -> Vec<T> {
 
 #[cfg(test)]
 mod tests {
-    use remuda_wire::Bytes32;
-
     use super::*;
 
     /// `at` becomes its key and its date.

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use std::pin::pin;
 use std::rc::Rc;
 
-use futures_util::future::{select, try_join};
+use futures_util::future::{select, try_join, try_join3};
 use remuda_position::Store;
 use remuda_web::network::Pause;
 use remuda_wire::companion::companion_of;
@@ -22,8 +22,8 @@ use super::follow::{may_pass, Follower};
 use super::range::Range;
 use super::signal::{Signal, Task};
 use super::surroundings::Surroundings;
-use super::{Entry, Skipped, State};
-use crate::access::already_sent;
+use super::{position, Entry, Erasure, Skip, Skipped, State};
+use crate::access::{already_sent, erase_denied};
 use crate::turns::Turns;
 use crate::{Failure, Remuda, Start, Ticket};
 
@@ -223,9 +223,7 @@ impl<T: DeserializeOwned> Conversation<T> {
 
     /// Stores an edit or a reaction in the outbox.
     pub async fn change(&self, entry: &Entry<T>, payload: String) -> Result<Ticket, Failure> {
-        if !self.messages.lanes.contains(&entry.lane_id) {
-            return Err(Failure::argument("Pass a message of this lane."));
-        }
+        self.check_lane(entry)?;
         if self.remuda.member().is_some_and(|it| !it.source.answer().grant.verbs.contains(Verb::Append)) {
             let meaning = "A viewer can neither edit nor react. Admit the user as an editor.";
             return Err(Failure::new("provider/verb-denied", Remedy::FixRequest, meaning));
@@ -233,8 +231,28 @@ impl<T: DeserializeOwned> Conversation<T> {
         self.append(companion_of(&self.lane_id), payload).await
     }
 
+    pub async fn erase(&self, entry: &Entry<T>) -> Result<Erasure, Failure> {
+        self.check_lane(entry)?;
+        let source = &self.remuda.member().ok_or_else(erase_denied)?.source;
+        let position = entry.position.as_deref().map(position::check).transpose()?.map(position::of_record);
+        let erasure = source.erase(entry.lane_id, entry.id, position.map(str::to_owned)).await?;
+        if let Err(failure) = self.read_outbox().await {
+            self.remuda.link().report(failure);
+        }
+        Ok(erasure)
+    }
+
+    fn check_lane(&self, entry: &Entry<T>) -> Result<(), Failure> {
+        let is_own = self.messages.lanes.contains(&entry.lane_id);
+        is_own.then_some(()).ok_or_else(|| Failure::argument("Pass a message of this lane."))
+    }
+
     pub async fn append(&self, lane_id: Bytes32, payload: String) -> Result<Ticket, Failure> {
         let ticket = self.remuda.append(lane_id, payload).await?;
+        // The shared listing of the outbox counts as current until the tab has taken the append's command.
+        if self.remuda.ended().is_none() {
+            self.remuda.outbox_changed().await;
+        }
         if let Err(failure) = self.read_outbox().await {
             self.remuda.link().report(failure);
         }
@@ -251,18 +269,19 @@ impl<T: DeserializeOwned> Conversation<T> {
         if state == State::Confirmed && changes.is_empty() {
             return Err(already_sent());
         }
+        let (link, member) = (self.remuda.link(), self.remuda.member().map(Rc::as_ref));
         for number in &message {
-            self.remuda.check_unsent(*number).await?;
+            link.check_unsent(*number).await?;
         }
         for number in changes.into_iter().rev() {
-            match self.remuda.dismiss(number).await {
+            match link.dismiss(member, number).await {
                 // A failed message does not hold its changes back, and must still be able to leave the list.
                 Err(failure) if failure == already_sent() && matches!(state, State::Failed(_)) => {}
                 outcome => outcome?,
             }
         }
         for number in message {
-            self.remuda.dismiss(number).await?;
+            link.dismiss(member, number).await?;
         }
         self.read_outbox().await
     }
@@ -326,7 +345,34 @@ impl<T: DeserializeOwned> Conversation<T> {
         if self.companion.get().is_none() {
             select(pin!(self.until_begun()), pin!(self.until_own_change())).await.factor_first().0?;
         }
-        try_join(self.companion()?.run(), self.keep_covering()).await.map(drop)
+        try_join3(self.companion()?.run(), self.keep_covering(), self.erase_orphans()).await.map(drop)
+    }
+
+    /// A device that was offline can send a change of a message that is erased. Any reader then has that erased too.
+    async fn erase_orphans(&self) -> Result<(), Failure> {
+        let Some(member) = self.remuda.member() else { return Ok(()) };
+        let mut handled = BTreeSet::new();
+        loop {
+            let (changed, known) = (self.signal.next(), handled.len());
+            handled.extend(self.orphans());
+            if handled.len() > known {
+                if let Err(failure) = member.source.erase_orphans(self.lane_id).await {
+                    self.remuda.link().report(failure);
+                }
+            }
+            changed.await;
+        }
+    }
+
+    /// The keys of the durable changes that name an erased message.
+    fn orphans(&self) -> Vec<String> {
+        let erased = self.skipped().into_iter().filter(|it| it.reason == Skip::Erased);
+        let ids: BTreeSet<_> = erased.filter_map(|it| Some(it.message_id?.to_string())).collect();
+        let Some(companion) = self.companion.get().filter(|_| !ids.is_empty() && self.is_caught_up()) else {
+            return Vec::new();
+        };
+        let is_orphan = |it: &&Entry<Change>| it.state == State::Confirmed && ids.contains(it.data.message_id());
+        companion.list.borrow().entries().filter(is_orphan).map(|it| it.key.clone()).collect()
     }
 
     async fn until_begun(&self) -> Result<(), Failure> {

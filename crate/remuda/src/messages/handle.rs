@@ -10,7 +10,7 @@ use serde::Serialize;
 use super::conversation::{Around, Conversation, Plan};
 use super::request::record_of;
 use super::signal::Task;
-use super::{change, position, Entry, Skipped};
+use super::{change, position, Entry, Erasure, Skipped};
 use crate::{Failure, Remuda, Ticket};
 
 /// The messages of one lane, with their edits and reactions, and with the user's unsent ones at the end.
@@ -152,6 +152,18 @@ impl<T: DeserializeOwned> Messages<T> {
     pub async fn react(&self, entry: &Entry<T>, reaction: &str, is_on: bool) -> Result<Ticket, Failure> {
         let user = self.list.remuda.own_author()?;
         self.list.change(entry, change::reaction(entry, user.as_deref(), reaction, is_on)?).await
+    }
+
+    /// Erases the user's own message for good, with its edits and reactions. An admin can erase any message.
+    ///
+    /// It stores the request, and waits while offline. A later connection continues it, also after a recovery.
+    /// An unsent message needs no network.
+    ///
+    /// # Errors
+    /// `client/erase-denied` without `mayErase` or for another's message, `client/no-message`, or `misuse/argument`.
+    /// The request stays stored after `client/erase-unserved`, `client/changes-disputed` and the end of the connection.
+    pub async fn erase(&self, entry: &Entry<T>) -> Result<Erasure, Failure> {
+        self.list.erase(entry).await
     }
 
     /// Deletes an entry that has failed, or takes back an unsent one, with its unsent edits and reactions.

@@ -85,6 +85,7 @@ pub struct Skipped {
     /// The position of its record. A gap has none.
     pub position: Option<String>,
     lane_id: Option<Bytes32>,
+    pub(super) message_id: Option<Bytes32>,
 }
 
 /// The end of a list at which items are added.
@@ -207,7 +208,13 @@ impl<T: DeserializeOwned> List<T> {
     /// The retained history has ended before the start of the range.
     pub fn note_gap(&mut self) {
         self.reports.extend(report_of(&Skip::Gap));
-        self.skipped.push(Skipped { reason: Skip::Gap, record_id: None, position: None, lane_id: None });
+        self.skipped.push(Skipped {
+            reason: Skip::Gap,
+            record_id: None,
+            position: None,
+            lane_id: None,
+            message_id: None,
+        });
     }
 
     /// Whether it has read the record at this position, also if that is no message.
@@ -280,8 +287,9 @@ impl<T: DeserializeOwned> List<T> {
 
     fn skip(&mut self, reason: Skip, item: &ReadItem) {
         let (record_id, lane_id) = item.stored.record().map(|(id, _, header, _)| (id, header.lane_id)).unzip();
+        let message_id = item.stored.record().map(|(_, _, header, _)| header.client_message_id);
         self.reports.extend(report_of(&reason));
-        self.skipped.push(Skipped { reason, record_id, position: self.lineage.position_of(item), lane_id });
+        self.skipped.push(Skipped { reason, record_id, position: self.lineage.position_of(item), lane_id, message_id });
     }
 
     /// A reader that pages backwards can meet the original of a message whose copy it shows.
@@ -320,6 +328,7 @@ impl<T: DeserializeOwned> List<T> {
             record_id: it.record_id,
             position: it.position.as_deref().map(|it| position::of_record(it).to_owned()),
             lane_id: Some(order.lane_id),
+            message_id: Some(it.id),
         }));
         self.read.retain(|it| !is_erased(it.record_id, Some(it.lane_id)));
     }

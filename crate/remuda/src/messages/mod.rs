@@ -44,6 +44,8 @@ use remuda_verify::authors::{date_in, Authorship};
 use remuda_wire::record::{RecordHeader, RecordKind};
 
 #[cfg(feature = "access")]
+pub(crate) use self::change::is_change_of;
+#[cfg(feature = "access")]
 pub(crate) use self::companions::Companions;
 #[cfg(feature = "access")]
 pub use self::handle::Messages;
@@ -57,6 +59,8 @@ pub use self::list::{Entry, Reaction, Skipped, State};
 pub(crate) use self::outbox::SharedOutbox;
 #[cfg(feature = "access")]
 pub use self::request::MessagesRequest;
+#[cfg(feature = "access")]
+pub use crate::access::Erasure;
 use crate::ReadItem;
 
 /// The reason why a list lacks something that may have been a message.

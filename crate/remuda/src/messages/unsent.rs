@@ -110,7 +110,7 @@ impl Unsent {
     }
 }
 
-fn open(entry: &OutboxEntry, keyring: Option<&Keyring>, has_authors: bool) -> Option<Content> {
+pub(super) fn open(entry: &OutboxEntry, keyring: Option<&Keyring>, has_authors: bool) -> Option<Content> {
     let header = entry.request.header();
     let payload = plaintext(&header, entry.request.payload.to_vec(), keyring).ok()?;
     let envelope = Envelope::parse(&payload).filter(|_| has_authors);

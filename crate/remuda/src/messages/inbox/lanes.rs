@@ -19,6 +19,7 @@ use remuda_verify::authors::point_after;
 use remuda_web::network::Pause;
 use remuda_wire::companion::is_companion;
 use remuda_wire::range::StreamPoint;
+use remuda_wire::scope::LaneScope;
 use remuda_wire::{Bytes32, Remedy};
 use serde::de::DeserializeOwned;
 
@@ -196,13 +197,19 @@ impl<T: DeserializeOwned> Lanes<T> {
     async fn follow_grants(&self) -> Result<(), Failure> {
         loop {
             let (renewed, answer) = (self.poll.source.next_answer(), self.poll.source.answer());
-            if let Some(lanes) = answer.grant.lane_scope.lanes() {
-                let granted: BTreeSet<_> = lanes.iter().map(Bytes32::to_string).collect();
-                self.states.borrow_mut().retain(|lane| granted.contains(lane));
-            }
+            self.keep_only(&answer.grant.lane_scope);
             renewed.await;
+            // An answer under the grant before may have come meanwhile.
+            self.keep_only(&answer.grant.lane_scope);
             self.lanes.borrow().iter().for_each(|lane| lane.is_denied.set(false));
             self.changed();
+        }
+    }
+
+    fn keep_only(&self, scope: &LaneScope) {
+        if let Some(lanes) = scope.lanes() {
+            let granted: BTreeSet<_> = lanes.iter().map(Bytes32::to_string).collect();
+            self.states.borrow_mut().retain(|lane| granted.contains(lane));
         }
     }
 
