@@ -7,6 +7,7 @@ pub mod audit;
 pub mod breadth;
 mod chat;
 mod group;
+mod inbox;
 pub mod manual;
 mod server;
 pub mod snapshot;
