@@ -1,35 +1,39 @@
 //! The list of messages, and the form that adds one.
 
+use futures_util::future::abortable;
 use leptos::ev::SubmitEvent;
 use leptos::html::Div;
 use leptos::prelude::*;
-use remuda::messages::{Entry, Messages, State};
+use remuda::messages::{Entry, Inbox, Messages, State};
 use remuda::Remuda;
 use serde::{Deserialize, Serialize};
 
 use crate::proofs::Proofs;
 use crate::Alert;
 
-pub const LANE: &str = "chat";
-
 #[derive(Clone, Deserialize, Serialize)]
 pub struct Post {
-    text: String,
+    pub text: String,
 }
 
 #[component]
-pub fn Chat(remuda: Remuda, messages: Messages<Post>, alert: Alert) -> impl IntoView {
+pub fn Chat(remuda: Remuda, inbox: Inbox<Post>, lane: String, messages: Messages<Post>, alert: Alert) -> impl IntoView {
     let (entries, set_entries) = signal_local(messages.list());
     let has_earlier = RwSignal::new(messages.has_earlier());
     let messages = StoredValue::new_local(messages);
-    let chat = messages.get_value();
-    alert.spawn(async move {
+    let (chat, lane_id) = (messages.get_value(), remuda.lane(&lane));
+    let (follow, following) = abortable(async move {
         loop {
+            if let Some(position) = chat.list().into_iter().rev().find_map(|entry| entry.position) {
+                inbox.mark_read(&lane, Some(&position)).await?;
+            }
             chat.changed().await?;
             set_entries.set(chat.list());
             has_earlier.set(chat.has_earlier());
         }
     });
+    alert.spawn(async move { follow.await.unwrap_or(Ok(())) });
+    on_cleanup(move || following.abort());
 
     let load_earlier = move |_| alert.spawn(async move { messages.get_value().load_earlier(50).await.map(drop) });
 
@@ -59,7 +63,7 @@ pub fn Chat(remuda: Remuda, messages: Messages<Post>, alert: Alert) -> impl Into
             <input aria-label="Message" placeholder="Message" required bind:value=draft />
             <button>"Send"</button>
         </form>
-        <Proofs remuda receipt alert />
+        <Proofs remuda lane=lane_id receipt alert />
     }
 }
 

@@ -2,6 +2,7 @@
 
 mod chat;
 mod proofs;
+mod rooms;
 
 use std::future::Future;
 
@@ -11,7 +12,7 @@ use leptos::task::spawn_local;
 use remuda::{Connection, ErrorKind, Event, Failure, Remuda};
 use wasm_bindgen::prelude::wasm_bindgen;
 
-use crate::chat::{Chat, LANE};
+use crate::rooms::{Rooms, ROOMS};
 
 /// The latest failure. The page shows it in one place.
 #[derive(Clone, Copy)]
@@ -39,8 +40,8 @@ fn App() -> impl IntoView {
     let session = RwSignal::new_local(None);
     alert.spawn(async move {
         let remuda = remuda::connect("/access").await?;
-        let messages = remuda.messages(LANE).last(50).await?;
-        session.set(Some((remuda, messages)));
+        let inbox = remuda.inbox(&ROOMS).await?;
+        session.set(Some((remuda, inbox)));
         Ok(())
     });
     let needs_sign_in = Memo::new(move |_| {
@@ -53,8 +54,8 @@ fn App() -> impl IntoView {
         })
     };
     let chat = move || {
-        session.get().map(|(remuda, messages)| {
-            view! { <Header remuda=remuda.clone() alert /> <Chat remuda messages alert /> }
+        session.get().map(|(remuda, inbox)| {
+            view! { <Header remuda=remuda.clone() alert /> <Rooms remuda inbox alert /> }
         })
     };
     view! { <Show when=move || !needs_sign_in.get() fallback=SignIn>{problem} {chat}</Show> }

@@ -2,19 +2,19 @@
 
 use leptos::prelude::*;
 use remuda::audit::Unproven;
+use remuda::wire::Bytes32;
 use remuda::{Failure, Receipt, Remuda};
 
-use crate::chat::LANE;
 use crate::Alert;
 
 #[component]
-pub fn Proofs(remuda: Remuda, receipt: RwSignal<Option<Receipt>>, alert: Alert) -> impl IntoView {
+pub fn Proofs(remuda: Remuda, lane: Bytes32, receipt: RwSignal<Option<Receipt>>, alert: Alert) -> impl IntoView {
     let (lines, set_lines) = signal(Vec::new());
     let run = move |_| {
         let (remuda, Some(receipt)) = (remuda.clone(), receipt.get()) else { return };
         set_lines.set(Vec::new());
         alert.spawn(async move {
-            set_lines.set(check(&remuda, &receipt).await?);
+            set_lines.set(check(&remuda, lane, &receipt).await?);
             Ok(())
         });
     };
@@ -26,13 +26,12 @@ pub fn Proofs(remuda: Remuda, receipt: RwSignal<Option<Receipt>>, alert: Alert) 
 }
 
 /// Each check gives a proven fact and its limits. The checked bytes can be saved, and checked again without a connection.
-async fn check(remuda: &Remuda, receipt: &Receipt) -> Result<Vec<(String, String)>, Failure> {
+async fn check(remuda: &Remuda, lane: Bytes32, receipt: &Receipt) -> Result<Vec<(String, String)>, Failure> {
     let verifier = remuda.verifier().await?;
     let verdict = verifier.receipt(receipt)?;
     let sequence = receipt.record_id.sequence();
     let mut lines = vec![(format!("Receipt: the provider signed for record {sequence}."), join(&verdict.unproven))];
 
-    let lane = remuda.lane(LANE);
     let proof = verifier.lane_proof(remuda.lane_proof(lane, receipt.record_id).await?)?;
     let count = proof.count(lane)?;
     lines.push((format!("Lane proof: its batch has {count} of this chat's records."), join(&proof.unproven)));

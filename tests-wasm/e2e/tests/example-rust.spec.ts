@@ -76,6 +76,36 @@ test("rust-page: a newcomer reads the latest 50 messages, pages back, and checks
   await photograph(page, "proofs");
 });
 
+test("rust-page: the inbox counts the messages of the other rooms until they are opened", async ({
+  browser,
+  page,
+  programs,
+}) => {
+  const { server } = await serve(programs);
+  const rooms = page.getByLabel("Inbox").getByRole("button");
+  await signIn(page, server.url, "alice");
+  await send(page, "Good morning");
+  await expect(rooms).toHaveText(["chat Good morning", "ideas No messages", "support No messages"]);
+  const bob = await signIn(await programs.own(browser.newPage()), server.url, "bob");
+  await expect(messages(bob)).toHaveCount(1);
+  await click(bob, "support");
+  await expect(messages(bob)).toHaveCount(0);
+  const long = "The printer on the second floor has been out of paper since Monday, and nobody knows where it is kept.";
+  for (const text of ["Help", long]) await send(bob, text);
+  await expect(rooms).toHaveText([`support ${long} 2 unread`, "chat Good morning", "ideas No messages"]);
+  await photograph(page, "inbox");
+
+  await click(page, "support");
+  await expect(messages(page)).toHaveText(["bob Help", `bob ${long}`]);
+  await expect(rooms.first()).toHaveText(`support ${long}`);
+  await expect(messages(bob)).toHaveCount(2);
+  await click(bob, "Good morning");
+  await expect(messages(bob)).toHaveCount(1);
+  await send(bob, "Hello");
+  await expect(rooms.first()).toHaveText("chat Hello 1 unread");
+  await expect(page.getByRole("alert")).toHaveCount(0);
+});
+
 test("rust-page: two tabs start offline, send later, and sign out together", async ({ context, page, programs }) => {
   const { host, server } = await serve(programs);
   await signIn(page, server.url, "alice");
