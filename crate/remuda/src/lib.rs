@@ -45,7 +45,7 @@ pub use config::{Config, Credentials, KeyStream, Signer, Storage};
 pub use connection::{Connection, Event, Receipt, Remuda, Status, Ticket};
 pub use item::{Erased, Item, Record};
 #[doc(hidden)]
-pub use names::digest_of_name;
+pub use names::{digest_of_name, parse_id};
 pub use publication::{KeyBatch, KeyTail};
 #[doc(hidden)]
 pub use reading::ReadItem;

@@ -30,7 +30,8 @@ fn is_name(text: &str) -> bool {
     (1..=MAX_NAME_LENGTH).contains(&text.encode_utf16().count()) && !is_like_id
 }
 
-fn parse_id(text: &str) -> Option<Bytes32> {
+/// The id that 64 hexadecimal digits spell.
+pub fn parse_id(text: &str) -> Option<Bytes32> {
     Bytes32::from_bytes(&hex::decode(unprefixed(text)).ok()?).ok()
 }
 

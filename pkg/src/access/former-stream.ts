@@ -3,6 +3,7 @@
 import type { FormerStream } from "../cbqs/held.js";
 import type { Port } from "../cbqs/port.js";
 import type { Remuda } from "../cbqs/remuda.js";
+import { isName } from "../common/arguments.js";
 import { laneId } from "./lineage.js";
 import { dataKeysOf } from "./renewal.js";
 import type { AccessAnswer } from "./types.js";
@@ -47,6 +48,7 @@ export async function successorLane(
 /** `successorOf` gives the new id of a lane without a name, if that is known. */
 export async function appendedLanes(old: Remuda, successorOf: LaneOf): Promise<LaneOf> {
   const names = new Map([[DEFAULT_LANE, DEFAULT_LANE]]);
-  for (const name of await old.session.table("lane").names()) names.set(await old.lane(name), name);
+  const stored = await old.session.table("lane").names();
+  for (const name of stored.filter(isName)) names.set(await old.lane(name), name);
   return async (lane) => names.get(lane) ?? successorOf(lane);
 }

@@ -1,7 +1,7 @@
 /** Finds the positions of the records that an erasure order lists. An order has their places, but not their message ids. */
 import { type PlaceKey, placeKey } from "../common/place.js";
 import type { ErasureOrderItem } from "./erasure-types.js";
-import { isPlaced, placeOf } from "./placed.js";
+import { isPlaced, type PlacedItem, placeOf } from "./placed.js";
 import type { Item } from "./types.js";
 
 const PAGE_RECORDS = 1_024;
@@ -22,24 +22,28 @@ export async function findErased(order: ErasureOrderItem, records: Records): Pro
   for (const { brokerEpoch, sequence } of order.records) {
     const place = placeKey(brokerEpoch, sequence);
     const position =
-      (await searchStored(records, order.item, place)) ??
-      positionAt(await records.fetchAt(place), place) ??
+      (await searchStored(records, order.item, place))?.position ??
+      recordAt(await records.fetchAt(place), place)?.position ??
       (await pageBack(records, order.item, place));
     if (position) positions.push(position);
   }
   return positions;
 }
 
-function positionAt(items: Item[], place: PlaceKey): string | undefined {
-  return items.filter(isPlaced).find((item) => placeOf(item) === place)?.position;
+function recordAt(items: Item[], place: PlaceKey): PlacedItem | undefined {
+  return items.filter(isPlaced).find((item) => placeOf(item) === place);
 }
 
 /** The step doubles while the records are too late, and halves once they are too early. */
-async function searchStored(records: Records, end: bigint, place: PlaceKey): Promise<string | undefined> {
+export async function searchStored(
+  records: Pick<Records, "storedBefore">,
+  end: bigint,
+  place: PlaceKey,
+): Promise<PlacedItem | undefined> {
   for (let [before, step] = [end, 1n]; step > 0n; ) {
     const items = await records.storedBefore(before - step + 1n);
-    const position = positionAt(items, place);
-    if (position) return position;
+    const found = recordAt(items, place);
+    if (found) return found;
     const first = items.find(isPlaced);
     if (first && first.item < before && placeOf(first) > place) [before, step] = [first.item, step * 2n];
     else step /= 2n;
@@ -52,7 +56,7 @@ async function pageBack(records: Records, end: bigint, place: PlaceKey): Promise
   for (let before = end; ; ) {
     const items = await records.loadBefore(before, PAGE_RECORDS);
     const first = items.find(isPlaced);
-    if (!first || placeOf(first) <= place) return positionAt(items, place);
+    if (!first || placeOf(first) <= place) return recordAt(items, place)?.position;
     before = first.item;
   }
 }

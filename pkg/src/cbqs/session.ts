@@ -116,6 +116,8 @@ export class Session {
   hold: Hold | undefined;
   /** The lanes of documents that have edits which are set aside. */
   readonly disputedLanes: Set<string> = new Set();
+  /** The ids of the messages whose erasure the user has asked for. Lists leave them out. */
+  readonly erasing: Set<string> = new Set();
   /** Asks the user whether changes are theirs. Undefined unless an access endpoint has named the user. */
   readonly askUser: ((changes: Changes) => unknown) | undefined;
   /** When the access endpoint named the user at the start. Undefined without an endpoint. */

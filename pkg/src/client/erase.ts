@@ -73,7 +73,7 @@ export function eraseOwn(
       attached: [],
       heldAtMs: session.hold?.isActive ? Date.now() : undefined,
     };
-    const name = `${row.streamId}:${crypto.randomUUID()}`;
+    const name = `${row.streamId}:${crypto.randomUUID()}:${row.message.id}`;
     await erasureRequestsOf(session.store).put(name, row);
     return carryOut(remuda, name, row);
   });
@@ -138,6 +138,11 @@ async function carryOut(remuda: Remuda, name: string, row: Row): Promise<Erasure
   const backlog = { count: 1, blocked: 0 };
   remuda.unsent.watch("appends", () => backlog);
   remuda.unsent.changed();
+  const setHidden = (isHidden: boolean): void => {
+    remuda.session.erasing[isHidden ? "add" : "delete"](row.message.id);
+    remuda.dispatchEvent(new Event("erasing"));
+  };
+  setHidden(true);
   try {
     const lane = await laneOf(remuda, row);
     const mayBeStored = await withdraw(remuda, lane, row, () => table.put(name, row));
@@ -146,8 +151,11 @@ async function carryOut(remuda: Remuda, name: string, row: Row): Promise<Erasure
     const erasure = { files, keptFiles };
     await eraseAttached(remuda, row, erasure);
     await table.delete(name);
+    // A list may get the order later, so an erased message stays hidden. The id of a withdrawn one can be used again.
+    if (!mayBeStored) setHidden(false);
     return erasure;
   } catch (thrown) {
+    setHidden(false);
     if (hasCode(RemudaError.from(thrown), ["client/erase-denied", "client/no-message"])) await table.delete(name);
     throw thrown;
   } finally {

@@ -35,7 +35,11 @@ export function followErasures(remuda: Remuda, hasStoredData: boolean, keepsUnse
   const fetchOrders = async (isClaimed: boolean): Promise<unknown> =>
     session.authority && run((module) => module.fetchOrders(remuda, isClaimed));
   session.extend({ keepsUnsentEdits, applyOrders: () => fetchOrders(true), loadEraser: load });
-  const resume = (names: string[]): unknown => names.length > 0 && run((module) => module.resumeErasures(remuda));
+  const resume = (names: string[]): void => {
+    // A request's name ends with its message's id.
+    for (const name of names) session.erasing.add(name.slice(-64));
+    if (names.length > 0) void run((module) => module.resumeErasures(remuda));
+  };
   if (hasStoredData && session.askOwner)
     erasureRequestsOf(session.store)
       .names()

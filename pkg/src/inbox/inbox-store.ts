@@ -1,10 +1,12 @@
 /** The inbox's rows on this device. Each stored state is current as of the stored cursor. No row has any content. */
 
+import { rightsOf } from "../cbqs/access.js";
 import type { LaneState, News } from "../cbqs/conversation/lane-poll.js";
 import type { Session } from "../cbqs/session.js";
 import type { Table } from "../keys/user-store.js";
 
 const CURSOR = "cursor";
+const STATE = "lane:";
 
 /** `state` is null for a lane that the provider must be asked about. */
 interface StateRow {
@@ -17,12 +19,20 @@ interface MarkRow {
   position: string;
 }
 
-const stateName = (lane: string): string => `lane:${lane}`;
+const stateName = (lane: string): string => STATE + lane;
 /** A lane's name outlasts a recovery, and its id does not. */
 const markName = (name: string): string => `mark:${name}`;
 
+/** Tells whether a grant has a lane. Null if it has every lane. */
+export function grantedBy(grant: Uint8Array): ((lane: string) => boolean) | null {
+  const { lanes } = rightsOf("", grant);
+  const granted = new Set(lanes);
+  return lanes === "all" ? null : (lane) => granted.has(lane);
+}
+
 export class InboxStore {
   readonly #table: Table;
+  #checkedGrant: Uint8Array | undefined;
 
   constructor(private readonly session: Session) {
     this.#table = session.table("inbox");
@@ -36,13 +46,22 @@ export class InboxStore {
 
   /** It also stores the news of other lanes, because another inbox may use the same cursor for them. */
   async take({ cursor, isReset, rows, begun }: News): Promise<void> {
-    const names = isReset ? await this.#table.names() : begun.map(stateName);
+    const names = isReset ? await this.#table.names() : [...begun.map(stateName), ...(await this.#outsideGrant())];
     const states = new Map<string, LaneState | null>(
-      names.filter((it) => it.startsWith("lane:")).map((it) => [it, null]),
+      names.filter((it) => it.startsWith(STATE)).map((it) => [it, null]),
     );
     for (const state of rows) states.set(stateName(state.lane), state);
     const written = [...states].map(([name, state]): [string, StateRow] => [name, { version: 1, state }]);
     await this.#table.putAll([...written, [CURSOR, { version: 1, cursor }]]);
+  }
+
+  /** The cursor passes the news of a lane that the grant lacks. Its state is therefore dropped, once for each grant. */
+  async #outsideGrant(): Promise<string[]> {
+    const { grant } = this.session;
+    const isGranted = grant === this.#checkedGrant ? null : grantedBy(grant);
+    this.#checkedGrant = grant;
+    if (!isGranted) return [];
+    return (await this.#table.names()).filter((name) => !isGranted(name.slice(STATE.length)));
   }
 
   /** The positions that the user has marked on this device, also in the streams that this one has replaced. */

@@ -22,7 +22,7 @@ export interface Inbox<T> extends AsyncIterable<readonly InboxRow<T>[]> {
   /**
    * Marks a lane as read through a message's position, by default through the row's last message. A mark only moves forwards.
    * It resolves once the device has stored the mark, also offline. An open inbox then sends it to the user's other devices.
-   * Throws `client/invalid-argument`, or `client/no-message` for a position of another tenant.
+   * Throws `client/invalid-argument`, or `client/no-message` for a position of another lane.
    */
   markRead(lane: string, position?: string): Promise<void>;
   close(): void;

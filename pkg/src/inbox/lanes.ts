@@ -8,7 +8,6 @@
  * A lane has a subscription only while its preview is outdated.
  */
 
-import { rightsOf } from "../cbqs/access.js";
 import { noMessage } from "../cbqs/conversation/errors.js";
 import {
   type Asker,
@@ -18,6 +17,7 @@ import {
   type News,
   type Question,
 } from "../cbqs/conversation/lane-poll.js";
+import { findRecord } from "../cbqs/conversation/stretches.js";
 import type { Parse } from "../cbqs/message.js";
 import { unlessOffline } from "../cbqs/message-list.js";
 import { toPosition } from "../cbqs/message-range.js";
@@ -31,7 +31,7 @@ import { RemudaError } from "../common/error.js";
 import { hasCode } from "../common/failure.js";
 import type { PlaceKey } from "../common/place.js";
 import { limited } from "../common/scheduling.js";
-import { InboxStore } from "./inbox-store.js";
+import { grantedBy, InboxStore } from "./inbox-store.js";
 import { Previews } from "./preview.js";
 
 /** One lane of an inbox. */
@@ -75,6 +75,8 @@ export class InboxLanes<T> implements Asker {
   #isAnswered = false;
   /** The lanes for which the inbox has asked for a new grant. */
   readonly #denied = new Set<string>();
+  /** The lanes whose preview has changed for a request to erase. The endpoint may still refuse that. */
+  readonly #hiding = new WeakSet<Lane<T>>();
   #fail: (thrown: unknown) => void = () => undefined;
   readonly #end = new AbortController();
 
@@ -115,6 +117,15 @@ export class InboxLanes<T> implements Asker {
       this.#fail = (thrown) => remuda.ended || signal.aborted || reject(thrown);
     });
     remuda.addEventListener("grant", () => this.#askAgain(), { signal });
+    remuda.addEventListener("erasing", () => this.#hideErasing().catch(this.#fail), { signal });
+    let wasWaiting = false;
+    const onStatus = (): void => {
+      const { connection } = remuda.status;
+      if (connection === "open" && wasWaiting) this.#reloadMarks().catch(this.#fail);
+      wasWaiting = connection === "waiting" || (wasWaiting && connection !== "open");
+    };
+    remuda.addEventListener("status", onStatus, { signal });
+    onStatus();
     try {
       await Promise.race([this.#poll.run(), failed]);
     } finally {
@@ -159,11 +170,51 @@ export class InboxLanes<T> implements Asker {
     toPosition("position", wanted, session);
     const position = toPosition("position", markPosition(wanted), session);
     if (placeOfPosition(session, position) === undefined) throw noMessage(name);
+    if (position > lane.mark && wanted !== lane.row?.last?.message?.position) await this.#requireIn(name, position);
     if (position <= lane.mark) return;
     lane.mark = position;
     this.#show(lane);
     this.#poll.wake();
     await this.#store.putMark(name, position);
+  }
+
+  /** No mark can be taken back, so another lane's position is refused. Offline, one that is not stored must pass. */
+  async #requireIn(name: string, position: string): Promise<void> {
+    const { remuda } = this;
+    const place = placeOfPosition(remuda.session, position) ?? "";
+    try {
+      const found = place ? await findRecord(remuda, name, place) : undefined;
+      if (found?.position !== position) throw noMessage(name);
+    } catch (thrown) {
+      unlessOffline(thrown);
+    }
+  }
+
+  /** Another tab may have stored marks while offline, and have closed since. */
+  async #reloadMarks(): Promise<void> {
+    const lanes = this.#known;
+    const marks = await this.#store.marks(lanes.map(({ name }) => name));
+    for (const [at, lane] of lanes.entries()) {
+      const mark = marks[at] ?? "";
+      if (mark <= lane.mark) continue;
+      lane.mark = mark;
+      this.#poll.wake();
+    }
+  }
+
+  /** The preview of a message whose erasure waits gives way to the message before it. */
+  async #hideErasing(): Promise<void> {
+    const { erasing } = this.remuda.session;
+    for (const lane of this.#known) {
+      const { state, row } = lane;
+      const isHidden = row?.last && erasing.has(row.last.id);
+      if (!state || !(isHidden || this.#hiding.has(lane))) continue;
+      this.#hiding.add(lane);
+      const { last, isComplete } = await this.#previews.stored(lane.name, state);
+      lane.shownState = isComplete ? state : null;
+      this.#show(lane, last);
+      await this.#refresh(lane);
+    }
   }
 
   question(): Question {
@@ -196,11 +247,16 @@ export class InboxLanes<T> implements Asker {
     const ids = await Promise.all(names.map((name) => this.remuda.lane(name)));
     const [{ cursor, states }, marks] = await Promise.all([this.#store.states(ids), this.#store.marks(names)]);
     if (this.#cursor === undefined) this.#cursor = cursor;
+    const { grant, facts } = this.remuda.session;
+    const hasLane = grantedBy(grant);
+    // No cursor tells of expired messages.
+    const isCurrent = cursor === this.#cursor && !facts?.expiredBeforeMs;
     return names.flatMap((name, at) => {
       if (this.#lanes.get(name) !== null) return [];
-      const state = states[at] ?? null;
-      const need = state && cursor === this.#cursor ? "nothing" : "question";
-      const known = { name, id: ids[at] as string, state, mark: marks[at] as string, need } as const;
+      const id = ids[at] as string;
+      const state = ((hasLane?.(id) ?? true) && states[at]) || null;
+      const need = state && isCurrent ? "nothing" : "question";
+      const known = { name, id, state, mark: marks[at] as string, need } as const;
       const lane = {
         ...known,
         shownState: null,
@@ -233,10 +289,9 @@ export class InboxLanes<T> implements Asker {
 
   /** Lanes are asked about again with a new grant, if that covers them or no longer does. */
   #askAgain(): void {
-    const { lanes } = rightsOf("", this.remuda.session.grant);
-    const granted = lanes === "all" ? null : new Set(lanes);
+    const hasLane = grantedBy(this.remuda.session.grant);
     for (const lane of this.#known) {
-      const isGranted = granted?.has(lane.id) ?? true;
+      const isGranted = hasLane?.(lane.id) ?? true;
       if (isGranted !== (lane.need === "right")) continue;
       lane.need = "question";
       this.#poll.wake();

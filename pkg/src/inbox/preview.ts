@@ -97,7 +97,8 @@ export class Previews<T> {
         const { page, isShort } = await read(before, count);
         for (const item of page.filter(isPlaced).reverse()) {
           if (mark !== null && item.position < mark) return { messages, isComplete };
-          const decoded = isHidden(item) ? null : decodeItem(item, parse, this.remuda.session);
+          const isLeftOut = isHidden(item) || this.remuda.session.erasing.has(item.messageId);
+          const decoded = isLeftOut ? null : decodeItem(item, parse, this.remuda.session);
           isComplete &&= !isUnchecked(item) && !("record" in item && item.sealed === "encryption/no-key");
           if (decoded && "data" in decoded) messages.unshift(decoded);
           if (mark === null && messages.length > 0) return { messages, isComplete };

@@ -226,3 +226,79 @@ for (const who of ["sends", "meets"]) {
     expect(skipped).toEqual(["erased"]);
   });
 }
+
+for (const isNamed of [true, false]) {
+  test(`an offline reaction in a lane ${isNamed ? "with" : "without"} a name follows a recovery`, async (world) => {
+    const { team, browser, recover } = await startDesk(world);
+    const ben = await team.join("ben");
+    const lane = isNamed ? "chat" : (await ben.createLane()).lane.lane;
+    const [position] = await say(ben, lane, "hello");
+    const ada = browser("ada");
+    const chat = await (await ada.visit()).messages(lane);
+    const message = await chat.get(position);
+    ada.device.setOnline(false);
+    await chat.react(message, "👍");
+    await recover();
+
+    ada.device.setOnline(true);
+    const remuda = await ada.visit();
+    await (await openList(world, remuda, isNamed ? lane : await remuda.laneId(lane))).shows(["hello 👍ada"]);
+  });
+}
+
+test("no list shows the text from before an edit that many reactions follow", async (world) => {
+  const { team, browser } = await startDesk(world);
+  const ben = await team.join("ben");
+  const [first, second] = await say(ben, "chat", "old", "other");
+  const chat = await ben.messages("chat");
+  await chat.edit(await chat.get(first), "new");
+  const other = await chat.get(second);
+  for (const count of numbers(1, 100)) await (await chat.react(other, "👀", { isOn: count % 2 === 1 })).durable;
+  const ada = browser("ada");
+  await (await openList(world, await ada.visit(), "chat")).shows(["new (edited)", "other"]);
+
+  ada.device.setOnline(false);
+  const remuda = await ada.visit();
+  expect((await (await remuda.messages("chat")).get(first)).data).toBe("new");
+  const offline = await openList(world, await ada.visit(), "chat");
+  await offline.shows(["new (edited)", "other"]);
+  expect(offline.seen.flat()).not.toContain("old");
+});
+
+test("a message leaves the list and the preview while its erasure waits", async (world) => {
+  const { team, browser } = await startDesk(world);
+  team.rights.ada = { mayErase: true };
+  const ada = browser("ada");
+  const remuda = await ada.visit();
+  await say(remuda, "chat", "hello", "password");
+  const [adas, inbox] = [await openList(world, remuda, "chat"), await ada.inbox(remuda, ["chat"])];
+  await world.eventually(() => expect([adas.lists.caughtUp, inbox.caughtUp]).toEqual([true, true]));
+  ada.device.setOnline(false);
+  await adas.chat.edit(adas.entries[1], "oops");
+  void refusal(adas.chat.erase(adas.entries[1]));
+  await adas.shows(["hello"]);
+  await world.eventually(() => expect(inbox.rows[0].last?.data).not.toBe("password"));
+
+  const reloaded = await openList(world, await ada.visit(), "chat");
+  await reloaded.shows(["hello"]);
+  ada.device.setOnline(true);
+  const bens = await openList(world, await team.join("ben"), "chat");
+  await bens.shows(["hello"]);
+  expect(reloaded.seen.flat()).not.toContain("password");
+});
+
+test("a list around a recent message has earlier ones, and a loop of changes uses the stored messages", async (world) => {
+  const { team } = await startDesk(world);
+  const ada = await team.join("ada");
+  const positions = await say(ada, "chat", ...numbers(0, 59));
+  const around = await openList(world, ada, "chat", { around: positions[36] });
+  await around.shows(numbers(11, 59));
+  for (const entry of around.entries.slice(0, 20)) await (await around.chat.edit(entry, "edited")).durable;
+
+  const chat = await (await team.join("ben")).messages("chat", { through: "now" });
+  await collect(chat);
+  const before = world.network.requests.length;
+  const changes = await collect(chat.changes({ through: "now" }));
+  expect(changes.map(({ message }) => message)).toEqual(positions.slice(11, 31));
+  expect(world.network.requests.length - before).toBeLessThanOrEqual(4);
+});

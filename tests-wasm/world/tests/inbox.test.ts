@@ -126,7 +126,7 @@ for (const kind of CLASSES) {
     await world.skip(9 * 86_400_000);
     await world.sleep(120_000);
     await say(await team.join("ben"), "a", "a4");
-    await (await ada.open(["a"])).shows(["a a4 1"]);
+    await (await ada.open()).shows(["a a4 1", "b - 0", "c - 0"]);
   });
 }
 
@@ -203,4 +203,40 @@ test("the hooks follow an inbox whose lanes change, and edit a list around a mes
   await chat.latest().loadLater(100);
   await lists(["first", ...numbers(2, 89)]);
   expect([chat.latest().hasLater, chat.latest().error]).toEqual([false, null]);
+});
+
+test("a lane that leaves the grant leaves the inbox, and has its news when it returns", async (world) => {
+  const { team, browser } = await startDesk(world);
+  const [ben, ada] = [await team.join("ben"), browser("ada")];
+  const open = async (lanes: string[]) => {
+    team.rights.ada = { lanes };
+    return watch(world, await ada.inbox(await ada.visit(), ["a", "b"]));
+  };
+  for (const lane of ["a", "b"]) await say(ben, lane, `${lane}1`);
+  await (await open(["a", "b"])).shows(["b b1 1", "a a1 1"]);
+  const narrow = await open(["a"]);
+  await say(ben, "b", "b2");
+  await say(ben, "a", "a2");
+  await narrow.shows(["a a2 2"]);
+  await (await open(["a", "b"])).shows(["a a2 2", "b b2 2"]);
+});
+
+test("a mark needs a position of its lane, and another tab sends it", async (world) => {
+  const { team } = await startDesk(world);
+  const ben = await team.join("ben");
+  await say(ben, "a", "a1");
+  const [foreign] = await say(ben, "b", "b1");
+  const device = team.device("ada");
+  const open = async (tab) => watch(world, await tab.imports.inbox.inbox(await tab.imports.remuda.connect("/access"), ["a"]));
+  const closing = device.open();
+  const [staying, marking] = [await open(device.open()), await open(closing)];
+  await Promise.all([staying.shows(["a a1 1"]), marking.shows(["a a1 1"])]);
+  expect(await refusal(marking.markRead("a", foreign))).toContain("client/no-message");
+
+  device.setOnline(false);
+  await world.sleep(5_000);
+  await marking.markRead("a");
+  closing.close();
+  device.setOnline(true);
+  await staying.shows(["a a1 0"]);
 });

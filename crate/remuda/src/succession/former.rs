@@ -14,6 +14,8 @@ pub struct Former {
     pub(super) has_authors: bool,
     /// The id in this stream, and the nonce, of each lane that has a name.
     named_lanes: Vec<(Bytes32, Bytes32)>,
+    /// The lanes without a name whose companions this device has written to. A companion's id has only a part of theirs.
+    pub changed_lanes: Vec<Bytes32>,
     predecessors: Vec<Predecessor>,
 }
 
@@ -27,7 +29,7 @@ impl Former {
         predecessors: Vec<Predecessor>,
     ) -> Self {
         let named_lanes = lane_nonces.iter().map(|nonce| (lane_id(&stream_id, nonce), *nonce)).collect();
-        Self { stream_id, keyring, has_authors, named_lanes, predecessors }
+        Self { stream_id, keyring, has_authors, named_lanes, changed_lanes: Vec::new(), predecessors }
     }
 
     /// The default lane keeps its id, and a named lane its nonce. Any other lane needs a copy.
@@ -36,8 +38,9 @@ impl Former {
             return Some(lane);
         }
         if is_companion(&lane) {
-            let (_, nonce) = self.named_lanes.iter().find(|(id, _)| belongs_to(&lane, id))?;
-            return Some(companion_of(&lane_id(successor, nonce)));
+            let mut known = self.named_lanes.iter().map(|(id, _)| id).chain(&self.changed_lanes);
+            let owner = known.find(|id| **id != lane && belongs_to(&lane, id))?;
+            return self.successor_lane(*owner, successor).as_ref().map(companion_of);
         }
         let named = self.named_lanes.iter().find(|(id, _)| *id == lane).map(|(_, nonce)| *nonce);
         let nonce = named.or_else(|| copy_nonce(&self.predecessors, &self.stream_id, lane))?;

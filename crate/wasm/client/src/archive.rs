@@ -30,7 +30,7 @@ use crate::options::{asked_for, digest, object, optional, text, unsigned, AskedF
 use crate::thrown::{bad_argument, thrown, thrown_finding};
 use crate::{snapshots, to_js};
 
-#[wasm_bindgen]
+#[wasm_bindgen(wasm_bindgen_futures = crate::promise)]
 impl Client {
     /// Subscribes without storing. `spec` also has a random `id`, which is its key, and the checkpoint `after`.
     /// With `from: "start"` it replays through range reads.

@@ -13,7 +13,7 @@ use crate::object::{time_ms, Builder, ToJs};
 use crate::options::{bytes, digest, text};
 use crate::thrown::{bad_argument, thrown};
 
-#[wasm_bindgen]
+#[wasm_bindgen(wasm_bindgen_futures = crate::promise)]
 impl Client {
     /// From now on [`Client::read`] gives each record with its author. It takes a `CertificateEndpoint`.
     #[wasm_bindgen(js_name = checkAuthors)]

@@ -30,7 +30,7 @@ use crate::{archive, group, options, page, snapshots, to_js};
 #[wasm_bindgen]
 pub struct Client(pub(crate) Rc<remuda::Client>, Rc<Observer>, pub(crate) RefCell<Unsent>);
 
-#[wasm_bindgen]
+#[wasm_bindgen(wasm_bindgen_futures = crate::promise)]
 impl Client {
     /// Opens the database; does not touch the network.
     ///

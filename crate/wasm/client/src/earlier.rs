@@ -14,7 +14,7 @@ use crate::options::{asked_for, digest, AskedFor};
 use crate::page;
 use crate::thrown::{bad_argument, store_error, thrown, thrown_finding};
 
-#[wasm_bindgen]
+#[wasm_bindgen(wasm_bindgen_futures = crate::promise)]
 impl Client {
     /// `{ page, lack }`: the stored items before the one with `number`, back to `count` records, oldest first.
     ///

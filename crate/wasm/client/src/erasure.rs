@@ -16,7 +16,7 @@ use crate::object::{Builder, ToJs};
 use crate::options::{digest, object};
 use crate::thrown::{store_error, thrown};
 
-#[wasm_bindgen]
+#[wasm_bindgen(wasm_bindgen_futures = crate::promise)]
 impl Client {
     /// Verifies a page of the provider's list of orders, and erases the stored payloads that they cover.
     /// Returns the orders. It works in every tab.

@@ -14,6 +14,7 @@ mod observer;
 mod options;
 mod outbox;
 mod page;
+mod promise;
 mod secret;
 mod snapshots;
 mod spans;

@@ -18,7 +18,7 @@ use crate::options::{self, optional, optional_text, text};
 use crate::thrown::{bad_argument, store_error, thrown};
 use crate::to_js;
 
-#[wasm_bindgen]
+#[wasm_bindgen(wasm_bindgen_futures = crate::promise)]
 impl Client {
     /// Stores a record in the outbox, and resolves to `{ entry, messageId, isHeld }`. Then call [`Client::enqueued`] in the leader.
     /// `settles_holds` says that this client releases held entries, so its appends wait behind them.

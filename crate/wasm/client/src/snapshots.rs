@@ -17,7 +17,7 @@ use crate::thrown::{bad_argument, thrown};
 /// Snapshots in one generation, and lanes in one scope that can be hydrated lane by lane.
 const MAX_SNAPSHOTS: usize = bound::MAX_PROOF_LANES_PER_SUBSCRIPTION;
 
-#[wasm_bindgen]
+#[wasm_bindgen(wasm_bindgen_futures = crate::promise)]
 impl Client {
     /// Subscribes, and has the position begin behind these snapshots: `{ key, contents, checks, lastItem }` once that is
     /// durable. Until then the subscription is not opened. `generation` is `{ receipt, authorizedKeys, snapshots }`, each

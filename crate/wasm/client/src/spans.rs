@@ -16,7 +16,7 @@ use crate::object::{Builder, ToJs};
 use crate::options::{digest, object, text, texts};
 use crate::thrown::thrown;
 
-#[wasm_bindgen]
+#[wasm_bindgen(wasm_bindgen_futures = crate::promise)]
 impl Client {
     /// Verifies a page of the outline for `{ lanes, after, points }`, and returns `{ spans, downloaded }`.
     ///

@@ -15,7 +15,7 @@ use crate::object::{Builder, ToJs};
 use crate::options::digest;
 use crate::thrown::{store_error, thrown};
 
-#[wasm_bindgen]
+#[wasm_bindgen(wasm_bindgen_futures = crate::promise)]
 impl Client {
     /// Deletes the oldest items of a subscription and returns their count.
     ///

@@ -14,7 +14,7 @@ use crate::thrown::{bad_argument, thrown, thrown_finding};
 
 type Records = List<StoredItem, 65_536>;
 
-#[wasm_bindgen]
+#[wasm_bindgen(wasm_bindgen_futures = crate::promise)]
 impl Client {
     /// The verified records after one place and through another, or undefined if the subscription must read them. By the owner.
     ///

@@ -21,7 +21,7 @@ use crate::secret::promised;
 use crate::thrown::{bad_argument, thrown, thrown_finding};
 use crate::{endpoint, to_js};
 
-#[wasm_bindgen]
+#[wasm_bindgen(wasm_bindgen_futures = crate::promise)]
 impl Client {
     /// Takes two access answers, and returns [`Redirection::signer`]. A malformed statement has no signer.
     #[wasm_bindgen(js_name = redirectionSigner)]
@@ -153,10 +153,13 @@ impl Signer for WebSigner {
 
 fn former(given: &JsValue) -> Result<Former, JsValue> {
     let keyring = options::keyring(&member(given, "dataKeys"))?;
-    let lane_nonces: Vec<_> =
-        texts(given, "laneNames")?.iter().filter_map(|name| remuda::digest_of_name(name)).collect();
+    let names = texts(given, "laneNames")?;
+    let lane_nonces: Vec<_> = names.iter().filter_map(|name| remuda::digest_of_name(name)).collect();
     let predecessors = predecessors(given).unwrap_or_default();
-    Ok(Former::new(id(given, "streamId")?, keyring, flag(given, "hasAuthors"), &lane_nonces, predecessors))
+    let mut former =
+        Former::new(id(given, "streamId")?, keyring, flag(given, "hasAuthors"), &lane_nonces, predecessors);
+    former.changed_lanes = names.iter().filter_map(|name| remuda::parse_id(name)).collect();
+    Ok(former)
 }
 
 fn verdict(given: &JsValue) -> Result<Verdict, JsValue> {

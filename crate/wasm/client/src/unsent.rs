@@ -10,7 +10,7 @@ use crate::client::Client;
 use crate::object::{number, time_ms, Builder};
 use crate::thrown::store_error;
 
-#[wasm_bindgen]
+#[wasm_bindgen(wasm_bindgen_futures = crate::promise)]
 impl Client {
     /// Resolves to an `OwnChange` for each change of the outbox since the last call. Calls must not overlap.
     /// With `only_new`, it reads only the entries that were added since.

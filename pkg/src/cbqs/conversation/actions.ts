@@ -23,7 +23,8 @@ export interface MessageActions<T> {
   react(message: MessageRef<T>, reaction: string, options?: { isOn?: boolean } & Abortable): Promise<AppendTicket>;
   /**
    * Erases the user's own message for good, with its edits and reactions. An admin can erase any. `files: true` also erases its files.
-   * It needs `mayErase` from `authorize`. The request is stored, and waits while offline. It resolves once the message is gone.
+   * It needs `mayErase` from `authorize`. The request is stored, and waits while offline. This tab's lists leave the message out at once.
+   * It resolves once the message is gone for everybody.
    * Throws `client/erase-denied` or `client/no-message`.
    */
   erase(message: MessageRef<T>, options?: { files?: boolean } & Abortable): Promise<Erasure>;

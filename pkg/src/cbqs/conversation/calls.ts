@@ -112,6 +112,8 @@ export function aroundPlan<T>(
 
 async function append({ remuda, lane }: Chat<unknown>, payload: string, { signal }: Abortable): Promise<AppendTicket> {
   if (!rightsOf("", remuda.session.grant).verbs.includes("APPEND")) throw viewerError();
+  // After a recovery, only the lane itself leads to its companion's copy.
+  await remuda.session.table("lane").add(lane, { version: 1 });
   return remuda.append({ lane: companionOf(await remuda.lane(lane)), payload }, signal && { signal });
 }
 

@@ -4,12 +4,12 @@ import { type Change, parseChange } from "../change.js";
 import { decodeItem, type Message } from "../message.js";
 import type { MessagesOptions } from "../messages.js";
 import { patiently } from "../patiently.js";
-import { placeOf } from "../placed.js";
+import { type PlacedItem, placeOf } from "../placed.js";
 import { POSITION, placeOfPosition } from "../position.js";
 import type { Remuda } from "../remuda.js";
 import type { Chat } from "./actions.js";
 import { hasSigner, isAllowed, tryParse } from "./changes.js";
-import { readThrough } from "./stretches.js";
+import { findRecord, readThrough } from "./stretches.js";
 
 /** A message that was changed before it was sent lies among this many records before the change. */
 const SEARCHED_RECORDS = [16, 1_024];
@@ -46,14 +46,19 @@ async function findTarget(
 ): Promise<string | undefined> {
   const { id, author, position = "" } = data.message;
   const hinted = POSITION.test(position) && placeOfPosition(remuda.session, position);
-  const through = hinted && hinted < placeOf(record) ? hinted : placeOf(record);
-  for (const count of hinted ? [1] : SEARCHED_RECORDS) {
+  const isTarget = (item: PlacedItem | undefined): boolean => {
+    const decoded = item?.messageId === id && decodeItem(item, undefined, remuda.session);
+    return Boolean(decoded && "data" in decoded && hasSigner(decoded) && decoded.author === author);
+  };
+  const through = placeOf(record);
+  if (hinted && hinted < through) {
+    const found = await patiently(remuda, () => findRecord(remuda, lane, hinted, signal), signal);
+    return isTarget(found) ? found?.position : undefined;
+  }
+  for (const count of SEARCHED_RECORDS) {
     const records = await patiently(remuda, () => readThrough(remuda, lane, { through, count }, signal), signal);
-    for (const item of records.filter(({ messageId }) => messageId === id)) {
-      const decoded = decodeItem(item, undefined, remuda.session);
-      if (decoded && "data" in decoded && hasSigner(decoded) && decoded.author === author) return item.position;
-    }
-    if (records.length < count) break;
+    const found = records.find(isTarget);
+    if (found || records.length < count) return found?.position;
   }
   return undefined;
 }

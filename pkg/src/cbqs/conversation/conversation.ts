@@ -58,6 +58,8 @@ export class Conversation<T> {
   /** Whether the caller has missed a change of the list while it was not ready. */
   #isDue = false;
   #wake = (): void => undefined;
+  /** True until the first load of earlier changes has ended, unless the list has shown messages before. */
+  #isFirstCover = true;
   /** While earlier messages wait for their changes, the list starts at this position. */
   #shownFrom = "";
   #isCovering = false;
@@ -81,7 +83,7 @@ export class Conversation<T> {
 
   /** Whether it has read records, and their stored changes. */
   get hasReadStored(): boolean {
-    return this.#isReady && this.#messages.hasPassed;
+    return this.#isReady && this.#messages.hasPassed && !(this.#isFirstCover && this.#lacksChanges);
   }
 
   get hasEarlier(): boolean {
@@ -106,9 +108,15 @@ export class Conversation<T> {
     if (this.#areChangesStale) this.#changes.set(this.#companion?.entries() ?? []);
     this.#areChangesStale = false;
     this.#eraseOrphans();
-    const entries = this.#messages.entries();
-    const from = this.#shownFrom;
-    return this.#changes.apply(from ? entries.filter(({ message }) => !message || message.position >= from) : entries);
+    const isWaiting = this.#isFirstCover && this.#lacksChanges;
+    const from = isWaiting ? (this.#companion?.messages[0]?.position ?? "") : this.#shownFrom;
+    const { erasing } = this.remuda.session;
+    const all = this.#messages.entries();
+    const isShown = ({ id, message }: ListedMessage<T>): boolean =>
+      !erasing.has(id) && (!message || message.position >= from);
+    const entries = from || erasing.size > 0 ? all.filter(isShown) : all;
+    if (!isWaiting && entries.some(({ message }) => message)) this.#isFirstCover = false;
+    return this.#changes.apply(entries);
   }
 
   /** Reads until the range ends, the client closes or `stop` is called. Rejects with the failure that ends a subscription. */
@@ -116,6 +124,7 @@ export class Conversation<T> {
     const failed = new Promise<never>((_, reject) => {
       this.#fail = (thrown) => this.remuda.ended || this.#end.signal.aborted || reject(thrown);
     });
+    this.remuda.addEventListener("erasing", this.#update, { signal: this.#end.signal });
     this.#followCompanion(withUnsent).catch(this.#fail);
     const messages = this.#messages.follow(withUnsent, (list) => {
       this.#messages = list;
@@ -263,6 +272,9 @@ export class Conversation<T> {
     const cover = async (): Promise<void> => {
       for (const backoff = new Backoff({ firstMs: 500 }); this.#lacksChanges && !this.remuda.ended; ) {
         await this.#cover().catch(unlessOffline);
+        const wasFirst = this.#isFirstCover;
+        this.#isFirstCover = false;
+        if (wasFirst) this.#update();
         if (this.#lacksChanges) await backoff.wait({ signal });
       }
       this.#isCovering = false;

@@ -1,11 +1,14 @@
 /** Reads old records of a lane without the later ones (`spec/RANGE-READS.md`). */
 import { RemudaError } from "../../common/error.js";
 import type { PlaceKey } from "../../common/place.js";
+import { searchStored } from "../erased-positions.js";
 import { notePositions } from "../message.js";
+import { isUnchecked } from "../message-items.js";
 import { unpack } from "../page.js";
 import { isPlaced, type PlacedItem, placeOf } from "../placed.js";
 import type { Port } from "../port.js";
 import type { Remuda } from "../remuda.js";
+import type { Item } from "../types.js";
 
 interface Stretch {
   /** The stretch reaches back to this place, even if it then has more than `count` records. */
@@ -28,4 +31,29 @@ export async function readThrough(
   const placed = notePositions(unpack(page), remuda.session).filter(isPlaced);
   const records = placed.filter((record) => placeOf(record) <= through);
   return records.filter((record, at) => at >= records.length - count || placeOf(record) > from);
+}
+
+/** The lane's record at a place, if a list or a loop with the default start has stored it. */
+async function findStored(remuda: Remuda, lane: string, place: PlaceKey): Promise<PlacedItem | undefined> {
+  for (const from of [{ last: 1 }, "start"] as const) {
+    const subscription = remuda.subscribe({ lanes: [lane], from });
+    const storedBefore = async (number: bigint): Promise<Item[]> => (await subscription.storedBefore(number, 1)).page;
+    const boundary = await subscription.boundary();
+    const found = boundary && (await searchStored({ storedBefore }, boundary.lastItem + 1n, place));
+    if (found) return found;
+  }
+  return undefined;
+}
+
+/** As `findStored`. It fetches a record that the device lacks, or whose author it could not check. */
+export async function findRecord(
+  remuda: Remuda,
+  lane: string,
+  place: PlaceKey,
+  signal?: AbortSignal,
+): Promise<PlacedItem | undefined> {
+  const stored = await findStored(remuda, lane, place);
+  if (stored && !isUnchecked(stored)) return stored;
+  const [last] = await readThrough(remuda, lane, { through: place, count: 1 }, signal);
+  return last && placeOf(last) === place ? last : undefined;
 }

@@ -10,7 +10,7 @@ import type { PlaceKey } from "../../common/place.js";
 import { limited } from "../../common/scheduling.js";
 import type { Message, Parse, Skipped } from "../message.js";
 import { MessageFilter } from "../message-filter.js";
-import { type ListPlan, MessageList } from "../message-list.js";
+import { type ListPlan, MessageList, unlessOffline } from "../message-list.js";
 import { patiently } from "../patiently.js";
 import { isErasedBy, type PlacedItem, placeOf } from "../placed.js";
 import { placeOfPosition } from "../position.js";
@@ -141,10 +141,13 @@ export class Surroundings<T> implements Source<T> {
     const { remuda } = this;
     const { signal } = this.#end;
     const { position, count } = this.around;
-    const isLatest = (): boolean => this.#latest.shown.some(({ record }) => record.position === position);
-    while (!this.#latest.isCaughtUp && !isLatest()) await new Promise<void>((resolve) => (this.#wake = resolve));
-    if (isLatest()) this.#isJoined = true;
-    else {
+    const index = (): number => this.#latest.shown.findIndex(({ record }) => record.position === position);
+    while (!this.#latest.isCaughtUp && index() < 0) await new Promise<void>((resolve) => (this.#wake = resolve));
+    if (index() >= 0) {
+      if (index() < count) await this.#latest.loadEarlier(count - index(), { signal }).catch(unlessOffline);
+      this.hasEarlier = this.#latest.hasEarlier;
+      this.#isJoined = true;
+    } else {
       const place = placeOfPosition(remuda.session, position) ?? "";
       const records = place ? await patiently(remuda, () => this.#read(place, count + 1, signal), signal) : [];
       if (records.at(-1)?.position !== position) throw noMessage(this.plan.lane);
