@@ -1,5 +1,5 @@
 import { Backoff } from "../common/backoff.js";
-import { RemudaError } from "../common/error.js";
+import type { RemudaError } from "../common/error.js";
 import type { Remuda } from "./remuda.js";
 
 /** Loads earlier records. Like an iterator, it waits through an outage. */
@@ -13,9 +13,4 @@ export async function patiently<T>(remuda: Remuda, load: () => Promise<T>, signa
       remuda.report(thrown);
     }
   }
-}
-
-export function offlineError(): RemudaError {
-  const meaning = "This needs records that the device has not stored. Try again once the client is connected.";
-  return new RemudaError({ code: "client/no-session", remedy: "retry", meaning });
 }

@@ -4,8 +4,8 @@ import type { PruneOptions } from "../runtime/retention.js";
 import { retention } from "../runtime/retention.js";
 import type { Supervisor } from "../runtime/supervisor.js";
 import { type CatchUp, watchCatchUp } from "./catch-up.js";
+import { loadCalls } from "./conversation/actions.js";
 import { documentReceipt } from "./document-items.js";
-import { findErased } from "./erased-positions.js";
 import type { ErasureOrderItem } from "./erasure-types.js";
 import { guardNumbers } from "./item-numbers.js";
 import { notePositions } from "./message.js";
@@ -112,8 +112,8 @@ export class Subscription implements AsyncIterable<Item> {
       if (!hasCode(error, ["client/no-range-reads", "client/items-gone"])) throw error;
       return [];
     };
-    return this.#held(signal, (key) =>
-      findErased(order, {
+    return this.#held(signal, async (key) =>
+      (await loadCalls()).findErased(order, {
         storedBefore: async (number) => (await this.storedBefore(number, 1)).page,
         fetchAt: (place) => readPlaces({ port, session }, spec, [place, place], signal).catch(noneIfGone),
         loadBefore: (number, count) => this.#source.loadEarlier(key, count, number, signal).catch(noneIfGone),

@@ -4,6 +4,7 @@ import type { VerifiedOrder } from "../cbqs/erasure-types.js";
 import type { Remuda } from "../cbqs/remuda.js";
 import type { FollowedEvent } from "../cbqs/store/types.js";
 import { RemudaError } from "../common/error.js";
+import { notLoaded } from "../common/late-module.js";
 import { endsWithin } from "../common/scheduling.js";
 import { erasureRequestsOf } from "../keys/user-store.js";
 
@@ -13,9 +14,7 @@ type Forget = typeof import("./forget.js");
 const CLOSE_WAIT_MS = 10_000;
 
 function load(): Promise<Forget> {
-  return import("./forget.js").catch((thrown: unknown) => {
-    throw RemudaError.client("client/no-worker", String(thrown), thrown);
-  });
+  return import("./forget.js").catch(notLoaded);
 }
 
 /** A client that starts without stored data needs only the orders that come later. */

@@ -333,8 +333,9 @@ export class InboxLanes<T> implements Asker {
     const { state, row } = lane;
     if (!state || lane.need === "right") lane.row = null;
     else {
-      // The provider's count is outdated until it has the device's mark.
-      const isRead = last?.message && isShown(lane) && this.#markPlace(lane) >= placeOf(last.message.record);
+      // The provider's count lacks a mark that is on its way, and includes records that are no messages.
+      const place = last?.message && placeOf(last.message.record);
+      const isRead = place && isShown(lane) && (this.#markPlace(lane) >= place || state.mark >= place);
       const unread = isRead || (!last && isShown(lane)) ? 0 : state.unread;
       if (row?.last !== last || row.unread !== unread) lane.row = { lane: lane.name, last, unread };
     }

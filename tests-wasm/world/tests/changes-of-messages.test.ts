@@ -231,7 +231,8 @@ for (const isNamed of [true, false]) {
   test(`an offline reaction in a lane ${isNamed ? "with" : "without"} a name follows a recovery`, async (world) => {
     const { team, browser, recover } = await startDesk(world);
     const ben = await team.join("ben");
-    const lane = isNamed ? "chat" : (await ben.createLane()).lane.lane;
+    const laneNonce = "1".repeat(64);
+    const lane = isNamed ? "chat" : (await ben.createLane({ laneNonce })).lane;
     const [position] = await say(ben, lane, "hello");
     const ada = browser("ada");
     const chat = await (await ada.visit()).messages(lane);
@@ -242,7 +243,7 @@ for (const isNamed of [true, false]) {
 
     ada.device.setOnline(true);
     const remuda = await ada.visit();
-    await (await openList(world, remuda, isNamed ? lane : await remuda.laneId(lane))).shows(["hello 👍ada"]);
+    await (await openList(world, remuda, isNamed ? lane : await remuda.laneId(laneNonce))).shows(["hello 👍ada"]);
   });
 }
 

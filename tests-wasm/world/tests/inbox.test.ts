@@ -227,7 +227,8 @@ test("a mark needs a position of its lane, and another tab sends it", async (wor
   await say(ben, "a", "a1");
   const [foreign] = await say(ben, "b", "b1");
   const device = team.device("ada");
-  const open = async (tab) => watch(world, await tab.imports.inbox.inbox(await tab.imports.remuda.connect("/access"), ["a"]));
+  const open = async (tab) =>
+    watch(world, await tab.imports.inbox.inbox(await tab.imports.remuda.connect("/access"), ["a"]));
   const closing = device.open();
   const [staying, marking] = [await open(device.open()), await open(closing)];
   await Promise.all([staying.shows(["a a1 1"]), marking.shows(["a a1 1"])]);

@@ -8,16 +8,16 @@ import type { Erasure } from "../erasure-types.js";
 import { encodeData, type Message } from "../message.js";
 import { toPosition } from "../message-range.js";
 import { conversationPlan, listPlan, type MessagesOptions } from "../messages.js";
-import { offlineError } from "../patiently.js";
 import type { Remuda } from "../remuda.js";
 import type { AppendTicket } from "../ticket.js";
 import type { ListedMessage } from "../unsent.js";
 import type { Chat, MessageRef } from "./actions.js";
 import { hasSigner } from "./changes.js";
 import { Conversation, type ConversationPlan } from "./conversation.js";
-import { notAuthor, viewerError } from "./errors.js";
+import { notAuthor, offlineError, viewerError } from "./errors.js";
 import { Surroundings } from "./surroundings.js";
 
+export { findErased } from "../erased-positions.js";
 export { readChanges } from "./change-loop.js";
 export { unsentChangesOf } from "./unsent-changes.js";
 

@@ -13,7 +13,6 @@ import type { Change } from "../change.js";
 import type { Parse, Skipped } from "../message.js";
 import { type ListPlan, MessageList, unlessOffline } from "../message-list.js";
 import { OwnMessages } from "../own-messages.js";
-import { offlineError } from "../patiently.js";
 import type { Remuda } from "../remuda.js";
 import type { OutboxEntry } from "../types.js";
 import type { ListedMessage } from "../unsent.js";
@@ -260,7 +259,7 @@ export class Conversation<T> {
     const { signal } = this.#end;
     while (this.#lacksChanges) {
       const added = await this.#companion?.loadEarlier(EARLIER_CHANGES, { signal });
-      if (added === 0 && this.#lacksChanges) throw offlineError();
+      if (added === 0) return;
     }
   }
 

@@ -15,3 +15,8 @@ export function viewerError(): RemudaError {
   const meaning = "A viewer can neither edit nor react. Admit the user as an editor.";
   return new RemudaError({ code: "provider/verb-denied", remedy: "fix-request", meaning });
 }
+
+export function offlineError(): RemudaError {
+  const meaning = "This needs records that the device has not stored. Try again once the client is connected.";
+  return new RemudaError({ code: "client/no-session", remedy: "retry", meaning });
+}
