@@ -55,7 +55,8 @@ test("a record waits for its key from the key stream", async () => {
     },
     read: async () => [reads.shift()],
   };
-  expect(dataOf(await take(scripted(subscription, { followsKeyStream: true }).messages, 2))).toEqual([1, 2]);
+  const { messages } = await scripted(subscription, { followsKeyStream: true });
+  expect(dataOf(await take(messages, 2))).toEqual([1, 2]);
 });
 
 test("a failed page loses no earlier message", async () => {

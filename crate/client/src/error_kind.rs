@@ -37,7 +37,7 @@ const REASONS: &[(&str, &[&str], ErrorKind)] = {
     use ErrorKind::*;
     &[
         ("client", &["changes-disputed", "signed-out", "user-changed"], SignedOut),
-        ("client", &["access-denied", "grant-not-renewed"], AccessDenied),
+        ("client", &["access-denied", "erase-denied", "grant-not-renewed", "not-author"], AccessDenied),
         ("client", &["access-unreachable", "author-unchecked", "no-session", "range-read", "stalled"], Offline),
         ("client", &["snapshot-store"], Offline),
         ("client", &["snapshot-refused"], AccessDenied),
