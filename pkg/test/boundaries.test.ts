@@ -90,8 +90,9 @@ const RULES = [
   },
   {
     rule: "no call of a page downloads a script",
-    // `connect` loads the first two. No call waits for `forget.js`, and the next start repeats its work after a failure.
-    pattern: /\bimport\((?!\)|"\.\/follow\.js"|"[./]+generated\/client\/remuda_client\.js"|"\.\/forget\.js")/,
+    // `connect` loads the first two, and each `lateModule`. No call waits for `forget.js`, and the next start repeats its work after a failure.
+    pattern:
+      /(?<!lateModule\(\(\) => |typeof )\bimport\((?!\)|"\.\/follow\.js"|"[./]+generated\/client\/remuda_client\.js"|"\.\/forget\.js")/,
     example: 'await import("./messages.js")',
     allowed: /^(cli|node|platform\/node|testing)\//,
   },

@@ -1,7 +1,7 @@
 /** Takes an entry out of the outbox. Only the leader can do that, and it may have begun to send the entry. */
 import { Backoff } from "../common/backoff.js";
 import { RemudaError } from "../common/error.js";
-import { loadCalls } from "./conversation/actions.js";
+import { unsentChangesOf } from "./conversation/unsent-changes.js";
 import type { Remuda } from "./remuda.js";
 
 /**
@@ -18,7 +18,7 @@ const READS = { firstMs: 20, longestMs: 1_000 };
 
 /** Resolves once the stored outbox no longer has the entry, which can then never be sent. */
 export async function dismiss(remuda: Remuda, entry: bigint, signal: AbortSignal | undefined): Promise<void> {
-  const changes = remuda.session.authors ? await (await loadCalls()).unsentChangesOf(remuda, entry) : [];
+  const changes = remuda.session.authors ? await unsentChangesOf(remuda, entry) : [];
   for (const change of changes) await dismiss(remuda, change, signal);
   // The outbox also forgets durable entries, so an absence alone does not show that this one was withdrawn.
   let isDurable = false;

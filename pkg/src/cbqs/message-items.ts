@@ -1,7 +1,9 @@
 /** The items of a reader of messages. Each one waits for the key and the certificate that it needs. */
+
 import { abortable } from "../common/abort.js";
 import { RemudaError } from "../common/error.js";
 import { type ItemIterator, PAGE_BYTES } from "../runtime/items.js";
+import { isUnchecked } from "./message.js";
 import type { Port } from "./port.js";
 import type { Remuda } from "./remuda.js";
 import type { Subscription } from "./subscription.js";
@@ -71,10 +73,6 @@ function keyWait(remuda: Remuda, subscription: Subscription): (item: Item) => Pr
     return item;
   };
 }
-
-/** Whether a record is readable, but the device lacked its certificate. */
-export const isUnchecked = (item: Item): boolean =>
-  "record" in item && item.authorship === "unchecked" && Boolean(item.payload);
 
 /**
  * Reads an unchecked record again once the client is connected, because a connected read waits for certificates.

@@ -1,11 +1,10 @@
 /** The entries of one lane as they change, without their edits and reactions. */
 import type { Abortable } from "../common/abort.js";
 import { RemudaError } from "../common/error.js";
-import { hasCode } from "../common/failure.js";
+import { hasCode, unlessOffline } from "../common/failure.js";
 import type { PlaceKey } from "../common/place.js";
 import type { ErasureOrderItem } from "./erasure-types.js";
-import { isHidden, type Message, positionOfRecord, type Skipped } from "./message.js";
-import { isUnchecked } from "./message-items.js";
+import { isHidden, isUnchecked, type Message, positionOfRecord, type Skipped } from "./message.js";
 import { OwnMessages, type OwnRow } from "./own-messages.js";
 import { afterOrder, isErasedBy, isHole, isPlaced, placeOf } from "./placed.js";
 import { isThrough, recordPosition } from "./position.js";
@@ -367,9 +366,4 @@ export class MessageList<T> {
     this.skipped.length = 0;
     for (const entry of entries) this.skipped.push(entry);
   }
-}
-
-/** An offline list has the messages that the device has stored. */
-export function unlessOffline(thrown: unknown): void {
-  if ((thrown as RemudaError | null)?.remedy !== "retry") throw thrown;
 }

@@ -2,8 +2,7 @@
 import type { RemudaError } from "../common/error.js";
 import { hasCode } from "../common/failure.js";
 import { NEVER, type PlaceKey } from "../common/place.js";
-import { noteHidden, notePositions } from "./message.js";
-import { isUnchecked } from "./message-items.js";
+import { isUnchecked, noteHidden, notePositions } from "./message.js";
 import { unpack } from "./page.js";
 import { isPlaced, placeOf } from "./placed.js";
 import type { Port } from "./port.js";

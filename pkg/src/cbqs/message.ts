@@ -162,3 +162,7 @@ export function encodeData<T>(data: T, parse: Parse<T> | undefined): string {
     throw RemudaError.client("client/invalid-argument", `\`data\` must be ${expected} (${thrown})`, thrown);
   }
 }
+
+/** Whether a record is readable, but the device lacked its certificate. */
+export const isUnchecked = (item: Item): boolean =>
+  "record" in item && item.authorship === "unchecked" && Boolean(item.payload);

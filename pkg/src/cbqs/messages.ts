@@ -3,10 +3,10 @@ import { type Abortable, abortable } from "../common/abort.js";
 import { RemudaError } from "../common/error.js";
 import type { ItemIterator } from "../runtime/items.js";
 import { authorError } from "./author-error.js";
-import { parseChange } from "./change.js";
+import { LATEST_CHANGES, parseChange } from "./change.js";
 import { loadCalls, type MessageActions, messageActions } from "./conversation/actions.js";
 import type { ChangesOptions, MessageChange } from "./conversation/change-loop.js";
-import { type ConversationPlan, LATEST_CHANGES } from "./conversation/conversation.js";
+import { Conversation, type ConversationPlan } from "./conversation/conversation.js";
 import type { ErasureOrderItem } from "./erasure-types.js";
 import { type ListedMessages, listMessages } from "./listed-messages.js";
 import type { Decodable, Message, Parse, Skipped } from "./message.js";
@@ -15,7 +15,7 @@ import { MessageFilter } from "./message-filter.js";
 import { readItems, unlessClosed } from "./message-items.js";
 import { prepareLatest } from "./message-latest.js";
 import { type ListListener, type ListPlan, type ListSource, MessageList } from "./message-list.js";
-import { NEAR_END, type Reader, readRange, toRange } from "./message-range.js";
+import { NEAR_END, type Reader, readRange, toPosition, toRange } from "./message-range.js";
 import type { HistoryOptions } from "./pager.js";
 import { patiently } from "./patiently.js";
 import { isHole } from "./placed.js";
@@ -102,7 +102,13 @@ export async function openMessages<T>(
   };
 }
 
-export async function planList<T>(
+/**
+ * The code of lists that the hooks and the inbox need. They get it from their client.
+ * Node's bundle of the client can then contain it, and a process loads fewer files.
+ */
+export const LISTS = { planList, Conversation, messageActions, toPosition, loadCalls };
+
+async function planList<T>(
   remuda: Remuda,
   lane: string,
   options: MessagesOptions<T> | undefined,

@@ -5,7 +5,7 @@ import { abortable } from "../common/abort.js";
 import { RemudaError } from "../common/error.js";
 import { authorTimeMs } from "../common/message-id.js";
 import { share } from "../common/scheduling.js";
-import { type Dismissal, dismiss } from "./dismiss.js";
+import type { Dismissal } from "./dismiss.js";
 import { enqueue } from "./enqueue.js";
 import type { ClientEvent, SignedEvent } from "./events.js";
 import { EvidenceStore } from "./evidence.js";
@@ -34,7 +34,7 @@ import { LiveIterator } from "./live.js";
 import { encryptingReasons } from "./reason-cipher.js";
 import { Requests } from "./requests.js";
 import { notePositions, positionOfRecord, withPosition } from "./message.js";
-import { type Messages, type MessagesOptions, openMessages } from "./messages.js";
+import { LISTS, type Messages, type MessagesOptions, openMessages } from "./messages.js";
 import { type HistoryOptions, type HistorySource, Pager } from "./pager.js";
 import { Subscription } from "./subscription.js";
 import { TailIterator } from "./tail.js";
@@ -134,6 +134,8 @@ export class Remuda extends Requests<RemudaEvents> implements AsyncDisposable {
   ownMessages: OwnMessages | undefined;
   /** @internal */
   readonly statuses: Statuses = new Statuses();
+  /** @internal */
+  readonly lists: typeof LISTS = LISTS;
   readonly #holdings: Holdings;
   readonly #evidence: EvidenceStore;
   /** Who iterates over which tail. */
@@ -450,7 +452,8 @@ export class Remuda extends Requests<RemudaEvents> implements AsyncDisposable {
    * Also throws the error that has ended the client, or the reason of `signal`.
    */
   async dismiss(entry: bigint, options: { signal?: AbortSignal } = {}): Promise<void> {
-    await dismiss(this, toU64(entry, "entry"), options.signal);
+    const number = toU64(entry, "entry");
+    await (await LISTS.loadCalls()).dismiss(this, number, options.signal);
   }
 
   /** @internal One attempt of `dismiss`. It does not wait for the leader, and leaves an entry that is on its way. */

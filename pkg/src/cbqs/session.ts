@@ -76,8 +76,8 @@ interface Extensions {
   askOwner?: (fields: {
     erase?: EraseRequest;
   }) => Promise<{ erasure?: EraseAnswer | undefined; signedInAtMs?: number }>;
-  /** Applies the provider's list of orders. It tries until it succeeds or the client ends. */
-  applyOrders?: () => Promise<unknown>;
+  /** Applies the provider's list of orders, which must have `count` or more. It tries until it succeeds or the client ends. */
+  applyOrders?: (count: number) => Promise<unknown>;
   /** Loads the code that asks the owner to erase a message. */
   loadEraser?: () => Promise<Eraser>;
   /** The option of `connect(url)`. */

@@ -248,8 +248,7 @@ async function send(remuda: Remuda, request: Pick<EraseRequest, "lane" | "messag
   if (!erasure) throw refusal("client/erase-unserved");
   if (erasure.outcome !== "erased")
     throw refusal(erasure.outcome === "denied" ? "client/erase-denied" : "client/no-message");
-  if (session.facts) session.facts = { ...session.facts, erasures: erasure.orders };
-  await session.applyOrders?.();
+  await session.applyOrders?.(erasure.orders);
   if (remuda.ended) throw remuda.ended;
   return erasure;
 }

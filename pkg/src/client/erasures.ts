@@ -31,9 +31,9 @@ export function followErasures(remuda: Remuda, hasStoredData: boolean, keepsUnse
     if (hasStoredData) remuda.beforeClose.add(finish);
     return running;
   };
-  const fetchOrders = async (isClaimed: boolean): Promise<unknown> =>
-    session.authority && run((module) => module.fetchOrders(remuda, isClaimed));
-  session.extend({ keepsUnsentEdits, applyOrders: () => fetchOrders(true), loadEraser: load });
+  const fetchOrders = async (isClaimed: boolean, count?: number): Promise<unknown> =>
+    session.authority && run((module) => module.fetchOrders(remuda, isClaimed, count));
+  session.extend({ keepsUnsentEdits, applyOrders: (count) => fetchOrders(true, count), loadEraser: load });
   const resume = (names: string[]): void => {
     // A request's name ends with its message's id.
     for (const name of names) session.erasing.add(name.slice(-64));

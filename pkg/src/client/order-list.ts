@@ -32,18 +32,23 @@ const START: Cursor = { version: 1, last: "0".repeat(64), listed: 0, announced: 
 
 const turns = new WeakMap<Remuda, Limited>();
 
-/** Tries until it succeeds or the client ends. With `isClaimed` it asks even if the owner has announced no new order. */
-export function fetchOrders(remuda: Remuda, isClaimed: boolean): Promise<void> {
+/**
+ * Tries until it succeeds or the client ends. With `isClaimed` it asks even if the owner has announced no new order.
+ * `count` is the owner's number of orders, from an answer that is later than the client's facts.
+ */
+export function fetchOrders(remuda: Remuda, isClaimed: boolean, count = 0): Promise<void> {
   const inTurn = turns.get(remuda) ?? limited(1);
   turns.set(remuda, inTurn);
-  return inTurn(() => untilApplied(remuda, isClaimed)).catch((thrown) => void (remuda.ended || remuda.report(thrown)));
+  return inTurn(() => untilApplied(remuda, isClaimed, count)).catch(
+    (thrown) => void (remuda.ended || remuda.report(thrown)),
+  );
 }
 
-async function untilApplied(remuda: Remuda, isClaimed: boolean): Promise<void> {
+async function untilApplied(remuda: Remuda, isClaimed: boolean, count: number): Promise<void> {
   const backoff = new Backoff(RETRIES, remuda);
   for (let failures = 0; !remuda.ended; await backoff.wait()) {
     try {
-      return await applyNew(remuda, isClaimed);
+      return await applyNew(remuda, isClaimed, count);
     } catch (thrown) {
       const isOutage = remuda.status.connection !== "open";
       const isTransient = RemudaError.from(thrown).remedy === "retry";
@@ -52,9 +57,9 @@ async function untilApplied(remuda: Remuda, isClaimed: boolean): Promise<void> {
   }
 }
 
-async function applyNew(remuda: Remuda, isClaimed: boolean): Promise<void> {
+async function applyNew(remuda: Remuda, isClaimed: boolean, count: number): Promise<void> {
   const table = remuda.session.table("erasures");
-  const announced = remuda.session.facts?.erasures ?? 0;
+  const announced = Math.max(remuda.session.facts?.erasures ?? 0, count);
   const stored = (await table.get<Cursor>("cursor")) ?? START;
   if (stored.announced === announced && !isClaimed) return;
   let isComplete = true;

@@ -39,3 +39,8 @@ export function isDamage(error: Pick<Failure, "code">): boolean {
 export function restartsWorker(error: Pick<Failure, "code">): boolean {
   return hasCode(error, ["store/evicted", "store/fenced", "client/owner-replaced", "client/suspended"]);
 }
+
+/** Throws what a connection cannot cure. An offline list has the messages that the device has stored. */
+export function unlessOffline(thrown: unknown): void {
+  if ((thrown as Failure | null)?.remedy !== "retry") throw thrown;
+}

@@ -17,10 +17,7 @@ import {
   type News,
   type Question,
 } from "../cbqs/conversation/lane-poll.js";
-import { findRecord } from "../cbqs/conversation/stretches.js";
 import type { Parse } from "../cbqs/message.js";
-import { unlessOffline } from "../cbqs/message-list.js";
-import { toPosition } from "../cbqs/message-range.js";
 import { placeOf } from "../cbqs/placed.js";
 import { markPosition, placeOfPosition } from "../cbqs/position.js";
 import type { Remuda } from "../cbqs/remuda.js";
@@ -28,7 +25,7 @@ import { renew } from "../cbqs/store/page-request.js";
 import type { ListedMessage } from "../cbqs/unsent.js";
 import { Backoff } from "../common/backoff.js";
 import { RemudaError } from "../common/error.js";
-import { hasCode } from "../common/failure.js";
+import { hasCode, unlessOffline } from "../common/failure.js";
 import type { PlaceKey } from "../common/place.js";
 import { limited } from "../common/scheduling.js";
 import { grantedBy, InboxStore } from "./inbox-store.js";
@@ -167,6 +164,7 @@ export class InboxLanes<T> implements Asker {
     if (!lane) throw RemudaError.client("client/invalid-argument", `the inbox has no lane ${name}; \`add\` it first`);
     const wanted = given ?? lane.row?.last?.message?.position;
     if (wanted === undefined) return;
+    const { toPosition } = this.remuda.lists;
     toPosition("position", wanted, session);
     const position = toPosition("position", markPosition(wanted), session);
     if (placeOfPosition(session, position) === undefined) throw noMessage(name);
@@ -183,6 +181,7 @@ export class InboxLanes<T> implements Asker {
     const { remuda } = this;
     const place = placeOfPosition(remuda.session, position) ?? "";
     try {
+      const { findRecord } = await remuda.lists.loadCalls();
       const found = place ? await findRecord(remuda, name, place) : undefined;
       if (found?.position !== position) throw noMessage(name);
     } catch (thrown) {

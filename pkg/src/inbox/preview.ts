@@ -1,11 +1,9 @@
 /** The last message of a lane, with its edits and reactions. It is read from the items that the lane's lists share. */
 
-import { parseChange } from "../cbqs/change.js";
+import { LATEST_CHANGES, parseChange } from "../cbqs/change.js";
 import { Changes } from "../cbqs/conversation/changes.js";
-import { LATEST_CHANGES } from "../cbqs/conversation/conversation.js";
 import type { LaneState } from "../cbqs/conversation/lane-poll.js";
-import { decodeItem, isHidden, type Message, type Parse } from "../cbqs/message.js";
-import { isUnchecked } from "../cbqs/message-items.js";
+import { decodeItem, isHidden, isUnchecked, type Message, type Parse } from "../cbqs/message.js";
 import { isPlaced, placeAfter, placeOf } from "../cbqs/placed.js";
 import type { Remuda } from "../cbqs/remuda.js";
 import type { Subscription } from "../cbqs/subscription.js";

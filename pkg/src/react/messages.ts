@@ -1,9 +1,9 @@
 import { useCallback, useEffect, useMemo, useRef, useSyncExternalStore } from "react";
-import { type MessageActions, messageActions } from "../cbqs/conversation/actions.js";
-import { Conversation } from "../cbqs/conversation/conversation.js";
+import type { MessageActions } from "../cbqs/conversation/actions.js";
+import type { Conversation } from "../cbqs/conversation/conversation.js";
 import type { Message, Parse, Skipped } from "../cbqs/message.js";
 import { encodeData } from "../cbqs/message.js";
-import { type Messages, type MessagesOptions, planList } from "../cbqs/messages.js";
+import type { Messages, MessagesOptions } from "../cbqs/messages.js";
 import type { Remuda } from "../cbqs/remuda.js";
 import type { OutboxEntry } from "../cbqs/types.js";
 import type { ListedMessage } from "../cbqs/unsent.js";
@@ -84,7 +84,7 @@ export function useMessages<T = unknown>(
     [remuda, lane, parseLatest],
   );
   const actions = useMemo(
-    () => (remuda ? messageActions({ remuda, lane, parse: parseLatest }) : NOT_OPEN),
+    () => (remuda ? remuda.lists.messageActions({ remuda, lane, parse: parseLatest }) : NOT_OPEN),
     [remuda, lane, parseLatest],
   );
   return { ...state, ...actions, append };
@@ -135,9 +135,9 @@ class View<T> {
       if (!signal.aborted) this.#show();
     };
     try {
-      const plan = await planList(remuda, this.lane, this.options);
+      const plan = await remuda.lists.planList(remuda, this.lane, this.options);
       if (signal.aborted) return;
-      const entries = new Conversation(remuda, plan, () => drawSoon(remuda, show));
+      const entries = new remuda.lists.Conversation(remuda, plan, () => drawSoon(remuda, show));
       this.#open = { entries, signal, changed };
       signal.addEventListener("abort", () => entries.stop());
       const unwatch = remuda.statuses.watch(null, () => remuda.hasLostUser && this.#show());

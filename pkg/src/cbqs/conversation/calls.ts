@@ -17,9 +17,10 @@ import { Conversation, type ConversationPlan } from "./conversation.js";
 import { notAuthor, offlineError, viewerError } from "./errors.js";
 import { Surroundings } from "./surroundings.js";
 
+export { dismiss } from "../dismiss.js";
 export { findErased } from "../erased-positions.js";
 export { readChanges } from "./change-loop.js";
-export { unsentChangesOf } from "./unsent-changes.js";
+export { findRecord } from "./stretches.js";
 
 /** A list around a position starts with this many messages on each side, and follows as many of the latest. */
 const AROUND = 25;

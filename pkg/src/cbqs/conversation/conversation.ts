@@ -9,9 +9,10 @@
 import type { Abortable } from "../../common/abort.js";
 import { Backoff } from "../../common/backoff.js";
 import { companionOf } from "../../common/companion.js";
-import type { Change } from "../change.js";
+import { unlessOffline } from "../../common/failure.js";
+import { type Change, LATEST_CHANGES } from "../change.js";
 import type { Parse, Skipped } from "../message.js";
-import { type ListPlan, MessageList, unlessOffline } from "../message-list.js";
+import { type ListPlan, MessageList } from "../message-list.js";
 import { OwnMessages } from "../own-messages.js";
 import type { Remuda } from "../remuda.js";
 import type { OutboxEntry } from "../types.js";
@@ -19,8 +20,6 @@ import type { ListedMessage } from "../unsent.js";
 import { Changes } from "./changes.js";
 import { watchCompanion } from "./companion-watch.js";
 
-/** The start of a companion's subscription. */
-export const LATEST_CHANGES = { last: 64 };
 const EARLIER_CHANGES = 256;
 
 /** The messages of a lane without their changes: a `MessageList`, or the `Surroundings` of a position. */

@@ -2,8 +2,7 @@
 import { RemudaError } from "../../common/error.js";
 import type { PlaceKey } from "../../common/place.js";
 import { searchStored } from "../erased-positions.js";
-import { notePositions } from "../message.js";
-import { isUnchecked } from "../message-items.js";
+import { isUnchecked, notePositions } from "../message.js";
 import { unpack } from "../page.js";
 import { isPlaced, type PlacedItem, placeOf } from "../placed.js";
 import type { Port } from "../port.js";

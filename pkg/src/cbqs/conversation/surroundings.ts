@@ -5,12 +5,13 @@
 import type { Abortable } from "../../common/abort.js";
 import { toCount } from "../../common/arguments.js";
 import { RemudaError } from "../../common/error.js";
+import { unlessOffline } from "../../common/failure.js";
 import { jsonObject } from "../../common/http.js";
 import type { PlaceKey } from "../../common/place.js";
 import { limited } from "../../common/scheduling.js";
 import type { Message, Parse, Skipped } from "../message.js";
 import { MessageFilter } from "../message-filter.js";
-import { type ListPlan, MessageList, unlessOffline } from "../message-list.js";
+import { type ListPlan, MessageList } from "../message-list.js";
 import { patiently } from "../patiently.js";
 import { isErasedBy, type PlacedItem, placeOf } from "../placed.js";
 import { placeOfPosition } from "../position.js";
