@@ -374,10 +374,15 @@ test("a removal costs the same with more tenants and after more removals", async
     return { reads, bytes };
   };
   await cost("first");
-  const small = await cost("second");
+  // Every ninth removal also stores a page of the state.
+  const nine = async (group: string) => {
+    const costs = [];
+    for (let index = 0; index < 9; index++) costs.push(await cost(`${group}-${index}`));
+    return costs;
+  };
+  const small = await nine("early");
   for (let index = 0; index < 70; index++) await site.ask(`other-${index}`);
-  for (let index = 0; index < 6; index++) await cost(`leaver-${index}`);
-  expect([small.bytes > 0, await cost("last")]).toEqual([true, small]);
+  expect([small[0].bytes > 0, await nine("later")]).toEqual([true, small]);
   expect((await site.admin.listTenants(site.owner)).length).toBe(71);
 });
 
