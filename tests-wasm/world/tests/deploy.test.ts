@@ -9,7 +9,8 @@ async function start(world: World) {
   const [author, device] = [await team.join("author"), team.device("reader")];
   const [tab, loaded] = [device.open(), new Set<string>()];
   tab.realm.scope.refuseImport = (file: string) => void loaded.add(file);
-  const { inspect, verify } = tab.imports;
+  // A page imports its entry points before it connects.
+  const { inspect, verify, yjs: _ } = tab.imports;
   /** The files that the tab has asked for since the deploy. */
   const missed: string[] = [];
   const miss = (file: string): Promise<never> => {
