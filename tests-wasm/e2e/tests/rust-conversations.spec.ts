@@ -215,6 +215,27 @@ for (const kind of ["standard", "fast"]) {
   });
 }
 
+test("an offline edit in a lane that was opened by its id outlives a recovery", async ({ context, programs }) => {
+  const team = await startHosted(programs, PRIVATE);
+  const owner = await programs.own(team.admin.connect());
+  const laneNonce = "07".repeat(32);
+  const { lane } = await owner.createLane({ laneNonce });
+  const page = await visit(context, team);
+  await open(page, team, lane);
+  await page.evaluate(() => chat.put("draft"));
+  await lists(page, ["alice: draft"]);
+  await goOffline(page);
+  await open(page, team, lane);
+  await page.evaluate(() => chat.edit(0, "final"));
+  await page.goto("about:blank");
+  await recover(team);
+  await page.unroute("**/access");
+  await open(page, team, await (await team.join("bob")).laneId(laneNonce));
+
+  await lists(page, ["alice: final (edited)"]);
+  await expect.poll(() => page.evaluate(() => app.unsent())).toBe(0);
+});
+
 test("positions follow place maps that the endpoint packs and leaves out", async ({ context, programs }) => {
   const team = await startHosted(programs, PRIVATE);
   const positions = await say(await team.join("bob"), "chat", "one", "two");
@@ -267,8 +288,8 @@ test("an author erases a message with its changes, also offline and across a rec
     await chat.erase(2);
     void chat.erase(1);
   });
-  await lists(page, ["bob: his", "alice: second (edited)"]);
-  expect(await page.evaluate(() => app.unsent())).toBe(1);
+  await lists(page, ["bob: his"]);
+  await expect.poll(() => page.evaluate(() => app.unsent())).toBe(1);
   await page.goto("about:blank");
   await recover(team);
   await page.unroute("**/access");

@@ -4,6 +4,7 @@
 //! and this device applies the orders. The leading tab continues the requests of closed pages.
 
 use std::collections::BTreeSet;
+use std::future::Future;
 use std::rc::Rc;
 
 use futures_channel::oneshot;
@@ -78,6 +79,16 @@ impl Source {
         outcome.await.unwrap_or_else(|_| Err(self.link().client().err().unwrap_or_else(closed)))
     }
 
+    /// Whether this tab has begun to erase a message.
+    pub fn is_erasing(&self, message_id: &Bytes32) -> bool {
+        self.erasing.borrow().contains(message_id)
+    }
+
+    /// Resolves at the next change of [`Self::is_erasing`].
+    pub fn erasing_changed(&self) -> impl Future<Output = ()> + use<> {
+        self.erasing_waiters.borrow_mut().next()
+    }
+
     /// A request that fails and stays stored waits for the next connection.
     pub(super) async fn resume_erasures(self: Rc<Self>) {
         let Some(notes) = self.notes.get() else { return };
@@ -107,7 +118,14 @@ impl Source {
     }
 
     async fn carry_out(self: &Rc<Self>, request: &EraseRequest) -> Result<Erasure, Failure> {
+        self.erasing.borrow_mut().insert(request.message_id);
+        self.erasing_waiters.borrow_mut().wake();
         let outcome = self.withdraw_and_ask(request).await;
+        // A list may get the order later, so an erased message stays hidden.
+        if outcome.is_err() {
+            self.erasing.borrow_mut().remove(&request.message_id);
+            self.erasing_waiters.borrow_mut().wake();
+        }
         let is_refusal = |failure: &Failure| *failure == denied() || *failure == position::no_message();
         if let Some(notes) = self.notes.get().filter(|_| outcome.as_ref().err().is_none_or(is_refusal)) {
             request.delete(notes).await?;

@@ -51,6 +51,9 @@ pub struct Source {
     /// Empty with [`Storage::Memory`].
     pub(super) notes: OnceCell<Notes>,
     saved_lanes: RefCell<BTreeSet<Bytes32>>,
+    /// The ids of the messages whose erasure this tab has begun. Its lists leave them out.
+    pub(super) erasing: RefCell<BTreeSet<Bytes32>>,
+    pub(super) erasing_waiters: RefCell<Waiters>,
     pub(super) confirmation: Confirmation,
     pub(super) renewals: Turns,
 }
@@ -74,6 +77,8 @@ impl Source {
             link: RefCell::default(),
             notes: OnceCell::new(),
             saved_lanes: RefCell::default(),
+            erasing: RefCell::default(),
+            erasing_waiters: RefCell::default(),
             confirmation: Confirmation::new(plan),
             renewals: Turns::default(),
         })
@@ -167,6 +172,13 @@ impl Source {
             self.saved_lanes.borrow_mut().extend(new);
         }
         Ok(())
+    }
+
+    /// Call it before an edit or a reaction is stored.
+    pub async fn save_changed_lane(&self, lane_id: Bytes32) -> Result<(), Failure> {
+        let Some(notes) = self.notes.get() else { return Ok(()) };
+        self.link.borrow().client()?;
+        Ok(stored::save_changed_lane(notes, lane_id).await?)
     }
 
     fn addresses(&self, answer: &Answer) -> Result<Addresses, Failure> {

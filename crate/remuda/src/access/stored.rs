@@ -14,6 +14,7 @@ pub const DEFAULT_USER: &str = "default";
 
 const ANSWER: &[u8] = Notes::ANSWERS;
 const LANE: &[u8] = b"lane/";
+const CHANGED: &[u8] = b"changed/";
 
 /// Stores the part of an answer that a successor needs to verify the succession and to open unsent appends.
 pub async fn save_answer(notes: &Notes, answer: &Answer) -> Result<(), StoreError> {
@@ -66,7 +67,20 @@ pub async fn save_lanes(notes: &Notes, nonces: &[Bytes32]) -> Result<(), StoreEr
 }
 
 pub async fn lane_nonces(notes: &Notes) -> Result<Vec<Bytes32>, StoreError> {
-    notes.list(LANE).await?.iter().map(|note| Bytes32::from_bytes(note).map_err(|_| StoreError::Corrupt)).collect()
+    list_ids(notes, LANE).await
+}
+
+/// After a recovery, only a lane's whole id leads to the copy of its companion.
+pub async fn save_changed_lane(notes: &Notes, lane_id: Bytes32) -> Result<(), StoreError> {
+    notes.write([([CHANGED, &lane_id.0].concat(), Some(lane_id.to_bytes()))]).await
+}
+
+pub async fn changed_lanes(notes: &Notes) -> Result<Vec<Bytes32>, StoreError> {
+    list_ids(notes, CHANGED).await
+}
+
+async fn list_ids(notes: &Notes, prefix: &[u8]) -> Result<Vec<Bytes32>, StoreError> {
+    notes.list(prefix).await?.iter().map(|note| Bytes32::from_bytes(note).map_err(|_| StoreError::Corrupt)).collect()
 }
 
 pub fn parse(note: &[u8]) -> Result<Value, StoreError> {

@@ -72,8 +72,8 @@ impl Duty for Handover {
         let (member, answer) = (&self.member, self.member.source.answer());
         let Storage::Durable { database, user, .. } = &self.storage else { return Ok(()) };
         // The lane of an unsent append can be new or lost in a restore, and this page may never name it.
-        let lane_nonces = lane_nonces(&member.source).await?;
-        for nonce in &lane_nonces {
+        let lanes = stored_lanes(&member.source).await?;
+        for nonce in &lanes.nonces {
             client.commands.send(Command::CreateOnDemand(*nonce));
         }
         // Storage under another name can hold the appends of another user.
@@ -82,7 +82,7 @@ impl Duty for Handover {
         }
         if answer.redirection.is_some() {
             for old in earlier_answers(&member.source).await? {
-                report(member, drain(client, (database, user), &old, &answer, &lane_nonces).await);
+                report(member, drain(client, (database, user), &old, &answer, &lanes).await);
             }
         }
         report(member, settle(member, client).await);
@@ -128,7 +128,7 @@ async fn drain(
     (database, user): (&str, &str),
     old: &StoredAnswer,
     answer: &Answer,
-    lane_nonces: &[Bytes32],
+    lanes: &StoredLanes,
 ) -> Result<(), Failure> {
     let stream_id = &old.grant.stream_id;
     let is_verified = is_replaced(old, answer);
@@ -143,7 +143,7 @@ async fn drain(
             // A tab on the old stream must not write its entries back.
             store.take_fence().await?;
         }
-        succession::take_over(client, &former(old, answer, lane_nonces)?, &earlier, &[]).await?;
+        succession::take_over(client, &former(old, answer, lanes)?, &earlier, &[]).await?;
     }
     match succession::count_left(client, &earlier).await? {
         0 => Ok(()),
@@ -186,11 +186,11 @@ pub async fn decide(
     let mut formers = Vec::new();
     if held.iter().any(|it| it.entry.request.stream_id != client.stream_id) {
         // An entry's lane is stored before the entry, so these nonces cover those of `held`.
-        let lane_nonces = lane_nonces(source).await?;
+        let lanes = stored_lanes(source).await?;
         for old in earlier_answers(source).await? {
-            formers.push(former(&old, &source.answer(), &lane_nonces)?);
+            formers.push(former(&old, &source.answer(), &lanes)?);
         }
-        for nonce in lane_nonces {
+        for nonce in lanes.nonces {
             client.commands.send(Command::CreateOnDemand(nonce));
         }
     }
@@ -233,9 +233,16 @@ async fn earlier_answers(source: &Source) -> Result<Vec<StoredAnswer>, Failure> 
     Ok(answers)
 }
 
-async fn lane_nonces(source: &Source) -> Result<Vec<Bytes32>, Failure> {
-    let Some(notes) = source.notes.get() else { return Ok(Vec::new()) };
-    Ok(stored::lane_nonces(notes).await?)
+#[derive(Default)]
+struct StoredLanes {
+    nonces: Vec<Bytes32>,
+    /// The ids of the lanes in which this device has edited or reacted.
+    changed: Vec<Bytes32>,
+}
+
+async fn stored_lanes(source: &Source) -> Result<StoredLanes, Failure> {
+    let Some(notes) = source.notes.get() else { return Ok(StoredLanes::default()) };
+    Ok(StoredLanes { nonces: stored::lane_nonces(notes).await?, changed: stored::changed_lanes(notes).await? })
 }
 
 /// Whether the owner has signed that the stream of `answer` succeeds that of `old`.
@@ -243,9 +250,11 @@ fn is_replaced(old: &StoredAnswer, answer: &Answer) -> bool {
     answer.redirection.as_ref().is_some_and(|now| now.signer(&old.grant, old.redirection.as_ref()).is_some())
 }
 
-fn former(old: &StoredAnswer, answer: &Answer, lane_nonces: &[Bytes32]) -> Result<Former, Failure> {
+fn former(old: &StoredAnswer, answer: &Answer, lanes: &StoredLanes) -> Result<Former, Failure> {
     let predecessors = answer.redirection.as_ref().map(|it| it.predecessors.clone()).unwrap_or_default();
-    Ok(Former::new(old.grant.stream_id, old.keyring()?, old.has_authors, lane_nonces, predecessors))
+    let mut former = Former::new(old.grant.stream_id, old.keyring()?, old.has_authors, &lanes.nonces, predecessors);
+    former.changed_lanes.clone_from(&lanes.changed);
+    Ok(former)
 }
 
 fn last_move(answer: &Answer, former: Option<&StoredAnswer>) -> LastMove {

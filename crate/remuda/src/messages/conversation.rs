@@ -4,10 +4,11 @@
 
 use std::cell::{Cell, OnceCell};
 use std::collections::BTreeSet;
+use std::future::pending;
 use std::pin::pin;
 use std::rc::Rc;
 
-use futures_util::future::{select, try_join, try_join3};
+use futures_util::future::{select, try_join, try_join3, Either};
 use remuda_position::Store;
 use remuda_web::network::Pause;
 use remuda_wire::companion::companion_of;
@@ -120,8 +121,18 @@ impl<T: DeserializeOwned + 'static> Conversation<T> {
     }
 
     async fn run(&self) {
-        let Err(failure) = try_join(self.messages.run(), self.follow_changes()).await else { return };
+        let reading = pin!(try_join(self.messages.run(), self.follow_changes()));
+        let Either::Left((Err(failure), _)) = select(reading, pin!(self.follow_erasing())).await else { return };
         self.signal.fail(self.remuda.cause_of(failure).await);
+    }
+
+    /// It never ends.
+    async fn follow_erasing(&self) {
+        let Some(member) = self.remuda.member() else { return pending().await };
+        loop {
+            member.source.erasing_changed().await;
+            self.signal.raise();
+        }
     }
 }
 
@@ -130,7 +141,9 @@ impl<T: DeserializeOwned> Conversation<T> {
     where
         T: Clone,
     {
-        let is_shown = |it: &&Entry<T>| it.place().is_none_or(|place| Some(place) >= self.shown_from.get());
+        let is_erasing = |it: &Entry<T>| self.remuda.member().is_some_and(|member| member.source.is_erasing(&it.id));
+        let is_shown =
+            |it: &&Entry<T>| !is_erasing(it) && it.place().is_none_or(|place| Some(place) >= self.shown_from.get());
         let mut entries: Vec<_> = self.with_messages(|all| all.into_iter().filter(is_shown).cloned().collect());
         if let Some(companion) = self.companion.get() {
             let list = companion.list.borrow();
@@ -227,6 +240,9 @@ impl<T: DeserializeOwned> Conversation<T> {
         if self.remuda.member().is_some_and(|it| !it.source.answer().grant.verbs.contains(Verb::Append)) {
             let meaning = "A viewer can neither edit nor react. Admit the user as an editor.";
             return Err(Failure::new("provider/verb-denied", Remedy::FixRequest, meaning));
+        }
+        if let Some(member) = self.remuda.member() {
+            member.source.save_changed_lane(self.lane_id).await?;
         }
         self.append(companion_of(&self.lane_id), payload).await
     }

@@ -157,7 +157,7 @@ impl<T: DeserializeOwned> Messages<T> {
     /// Erases the user's own message for good, with its edits and reactions. An admin can erase any message.
     ///
     /// It stores the request, and waits while offline. A later connection continues it, also after a recovery.
-    /// An unsent message needs no network.
+    /// An unsent message needs no network. This tab's lists leave the message out at once.
     ///
     /// # Errors
     /// `client/erase-denied` without `mayErase` or for another's message, `client/no-message`, or `misuse/argument`.
