@@ -38,7 +38,10 @@ export async function showDesk(remuda) {
     [selected, opened] = [lane, new AbortController()];
     $("#title").textContent = titles.get(lane) ?? "";
     for (const line of $("nav").querySelectorAll("button")) line.ariaCurrent = String(line.dataset.lane === lane);
-    await showMessages(remuda, lane, (position) => lanes.markRead(lane, position), opened.signal);
+    await showMessages(remuda, lane, (position) => lanes.markRead(lane, position), opened.signal).catch((error) => {
+      // A sign-out also ends the other lists, and `showDesk` rejects with it.
+      if (error.code !== "client/signed-out") throw error;
+    });
   }
 
   onSubmit("#new-ticket", async ({ title }) => {
