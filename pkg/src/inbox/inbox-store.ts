@@ -3,6 +3,8 @@
 import { rightsOf } from "../cbqs/access.js";
 import type { LaneState, News } from "../cbqs/conversation/lane-poll.js";
 import type { Session } from "../cbqs/session.js";
+import { earlier } from "../common/place.js";
+import { limited } from "../common/scheduling.js";
 import type { Table } from "../keys/user-store.js";
 
 const CURSOR = "cursor";
@@ -30,8 +32,20 @@ export function grantedBy(grant: Uint8Array): ((lane: string) => boolean) | null
   return lanes === "all" ? null : (lane) => granted.has(lane);
 }
 
+/** A client in memory has no other tab, but it can have several inboxes. */
+const inMemoryTurn = limited(1);
+
+/** The earlier place and the earlier version of two cursors. */
+function earlierCursor(one: string, other: string): string {
+  const [place = "", version] = one.split(".");
+  const [otherPlace = "", otherVersion] = other.split(".");
+  return `${earlier(place, otherPlace)}.${Math.min(Number(version), Number(otherVersion))}`;
+}
+
 export class InboxStore {
   readonly #table: Table;
+  /** This inbox stores the news after this cursor. It is null until the device has a cursor. */
+  #since: string | null | undefined;
   #checkedGrant: Uint8Array | undefined;
 
   constructor(private readonly session: Session) {
@@ -41,11 +55,22 @@ export class InboxStore {
   /** Both come from one transaction. */
   async states(lanes: string[]): Promise<{ cursor: string | null; states: (LaneState | null)[] }> {
     const [first, ...rows] = await this.#table.getAll<StateRow & { cursor: string }>([CURSOR, ...lanes.map(stateName)]);
-    return { cursor: first?.cursor ?? null, states: rows.map((row) => row?.state ?? null) };
+    const cursor = first?.cursor ?? null;
+    if (this.#since === undefined) this.#since = cursor;
+    return { cursor, states: rows.map((row) => row?.state ?? null) };
   }
 
   /** It also stores the news of other lanes, because another inbox may use the same cursor for them. */
-  async take({ cursor, isReset, rows, begun }: News): Promise<void> {
+  async take(news: News): Promise<void> {
+    const { store, streamId } = this.session;
+    const write = (): Promise<void> => this.#write(news);
+    if (store.isDurable) await store.profile.navigator.locks.request(`remuda/inbox/${store.id}${streamId}`, write);
+    else await inMemoryTurn(write);
+    this.#since = news.cursor;
+  }
+
+  async #write({ cursor: latest, isReset, rows, begun }: News): Promise<void> {
+    const cursor = isReset ? latest : await this.#reachedBy(latest);
     const names = isReset ? await this.#table.names() : [...begun.map(stateName), ...(await this.#outsideGrant())];
     const states = new Map<string, LaneState | null>(
       names.filter((it) => it.startsWith(STATE)).map((it) => [it, null]),
@@ -53,6 +78,14 @@ export class InboxStore {
     for (const state of rows) states.set(stateName(state.lane), state);
     const written = [...states].map(([name, state]): [string, StateRow] => [name, { version: 1, state }]);
     await this.#table.putAll([...written, [CURSOR, { version: 1, cursor }]]);
+  }
+
+  /** A slower tab may have stored older states. The cursor must then stay behind the news that it has overwritten. */
+  async #reachedBy(latest: string): Promise<string> {
+    const stored = (await this.#table.get<{ cursor: string }>(CURSOR))?.cursor;
+    if (!stored) return latest;
+    const isContinued = this.#since && earlierCursor(this.#since, stored) === this.#since;
+    return isContinued ? latest : earlierCursor(stored, latest);
   }
 
   /** The cursor passes the news of a lane that the grant lacks. Its state is therefore dropped, once for each grant. */
