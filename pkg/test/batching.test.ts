@@ -1,5 +1,5 @@
-import { expect, test } from "vitest";
-import { batchCalls, batchTurns } from "../src/runtime/batching.js";
+import { expect, onTestFinished, test, vi } from "vitest";
+import { batchCalls, batchTurns, ReadBursts } from "../src/runtime/batching.js";
 
 test("a burst of calls has reads or one method, and no call overtakes it", async () => {
   const posted: number[][] = [];
@@ -23,4 +23,26 @@ test.each([
     else post({ type: "event", id } as never, topic);
   await Promise.resolve();
   expect(posted.join(" ")).toBe(expected);
+});
+
+test("the replies to a burst of reads are posted together, although they come one microtask after another", async () => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const posted: number[] = [];
+  const bursts = new ReadBursts();
+  const post = batchTurns((messages) => posted.push([messages].flat().length), bursts.afterTurn);
+  const answer = async (count: number) => {
+    const calls = Array.from({ length: count }, (_, id) => ({ type: "call" as const, id, name: "read", args: [] }));
+    bursts.add(calls);
+    for (const call of calls) {
+      bursts.answered(call);
+      post({ type: "result", id: call.id, value: null }, "read");
+      await Promise.resolve();
+    }
+  };
+  await answer(1);
+  expect(posted).toEqual([1]);
+  await answer(200);
+  vi.runAllTimers();
+  expect(posted).toEqual([1, 200]);
 });

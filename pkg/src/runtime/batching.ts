@@ -10,11 +10,31 @@ export const COUNTS = "counts";
 
 const APPENDS = ["append", "send"];
 /** A list that opens has these calls and events, and hundreds of lists may open at once. */
-const READS = ["subscribe", "unsubscribe", "lane", "boundary", "read", "readBefore", "loadEarlier", "committed"];
+const READS = ["subscribe", "unsubscribe", "lane", "key", "boundary", "read", "readBefore", "loadEarlier", "committed"];
 const BATCH_EVENTS = ["signed", "batch", "receipts", "followed"];
 
 // Fake timers can replace `queueMicrotask`.
 const inMicrotask: AfterTurn = (task) => Promise.resolve().then(task);
+
+/**
+ * The reads that a page has posted together. Readers that wait for one certificate resume one microtask after another.
+ * Their replies would then be posted one by one, and each next step would take a transaction of its own.
+ */
+export class ReadBursts {
+  readonly #unanswered = new Set<Call>();
+
+  add(calls: Call[]): void {
+    const reads = calls.filter(({ name }) => READS.includes(name));
+    if (reads.length > 1) for (const read of reads) this.#unanswered.add(read);
+  }
+
+  answered(call: Call): void {
+    this.#unanswered.delete(call);
+  }
+
+  /** Waits for the next task while a burst lacks replies. */
+  readonly afterTurn: AfterTurn = (task) => inMicrotask(() => (this.#unanswered.size > 0 ? setTimeout(task) : task()));
+}
 
 /** For a page. The first append of a burst is posted at once, and the others follow in a microtask, as reads do. */
 export function batchCalls(post: (calls: Call | Call[]) => void): (call: Call) => void {

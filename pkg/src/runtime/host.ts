@@ -5,7 +5,7 @@ import { isTrap } from "../common/common-error.js";
 import { restartsWorker } from "../common/failure.js";
 import { errorData, WorkerError } from "../common/worker-error.js";
 import { isDurable } from "../keys/user-store.js";
-import { type AfterTurn, batchTurns } from "./batching.js";
+import { type AfterTurn, batchTurns, ReadBursts } from "./batching.js";
 import { DATABASE_VERSION } from "./database-version.js";
 import type { Channel, Origin } from "./leader.js";
 import { Election } from "./leader.js";
@@ -52,6 +52,7 @@ export class Host implements ServiceContext {
   #isBroken = false;
   #hasOpenCall = false;
   #silentBeats = 0;
+  readonly #bursts = new ReadBursts();
 
   constructor(open: OpenService, origin: Origin, post: (message: FromWorker) => void, afterTurn?: AfterTurn) {
     this.#open = open;
@@ -61,12 +62,15 @@ export class Host implements ServiceContext {
     // A status that waits for the end of its turn can still be replaced, so it is packed only when it is posted.
     const send = (sent: FromWorker): unknown =>
       this.#isBroken || post(Array.isArray(sent) ? sent.map(pack) : pack(sent));
-    this.#post = batchTurns(send, afterTurn);
+    this.#post = batchTurns(send, afterTurn ?? this.#bursts.afterTurn);
     this.#page = new Caller(this.#post);
   }
 
   receive(message: ToWorker): void {
-    if (Array.isArray(message)) return void message.map((call) => this.receive(call));
+    if (Array.isArray(message)) {
+      this.#bursts.add(message);
+      return void message.map((call) => this.receive(call));
+    }
     if (this.#isBroken) return;
     if (message.type === "call" && message.name === "open") {
       // The page repeats this call when it learns that the worker listens.
@@ -77,7 +81,10 @@ export class Host implements ServiceContext {
       void respond(
         message,
         () => this.#run(message),
-        (reply) => this.#post(reply, message.name),
+        (reply) => {
+          this.#bursts.answered(message);
+          this.#post(reply, message.name);
+        },
       );
     else if (message.type === "online") this.#online(message.isChanged);
     else this.#page.receive(message);

@@ -103,7 +103,7 @@ for (const kind of ["fast", "standard"] as const) {
         const costs = await measure(() => open(LANES, options));
         expect(world.network.requests.length - requests, device).toBeLessThanOrEqual(10);
         expect(LANES.map((lane) => latest.get(lane).map(({ data }) => data))).toEqual(LANES.map(() => ["hello"]));
-        expect(costs.transactions / CHATS, device).toBeLessThanOrEqual(15);
+        expect(costs.transactions / CHATS, device).toBeLessThanOrEqual(2);
         expect(costs.subscriptions / CHATS, device).toBeLessThanOrEqual(10);
         expect(costs.rows / CHATS, device).toBeLessThanOrEqual(8);
         tab = await tab.reload();
