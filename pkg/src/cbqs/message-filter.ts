@@ -1,7 +1,7 @@
 /** Turns the items of one reader into messages. The worker has judged their authors, and marked the repeats. */
 import { type PlaceKey, placeKey } from "../common/place.js";
 import type { ErasureOrderItem } from "./erasure-types.js";
-import { decodeItem, keyOf, type Message, type Parse, type Skipped } from "./message.js";
+import { decodeItem, type Message, type Parse, type Skipped } from "./message.js";
 import { isPlaced, placeOf } from "./placed.js";
 import type { Lineage } from "./position.js";
 import type { Item } from "./types.js";
@@ -9,12 +9,17 @@ import type { Item } from "./types.js";
 /** At least this many messages are remembered, and at most twice as many. */
 const REMEMBERED = 20_000;
 
-const identityOf = ({ record, author }: Message<unknown>): string => `${keyOf(record)} ${author ?? ""}`;
+/** A message that the reader has got. It has no content, so an erasure need not reach it. */
+interface Given {
+  item: bigint;
+  fingerprint: number | undefined;
+  author: string | null;
+}
 
 export class MessageFilter<T> {
-  /** The item that stands for each recent message. A reader that pages backwards meets a copy before its original. */
-  #given = new Map<string, bigint>();
-  #givenEarlier = new Map<string, bigint>();
+  /** The recent messages, by id. A reader that pages backwards meets a copy before its original. */
+  #given = new Map<string, Given>();
+  #givenEarlier = new Map<string, Given>();
   /** The records that the reader got as erased items. Their orders come later, and are no news. */
   readonly #erased = new Set<PlaceKey>();
   /** The positions of the records that each order has erased. */
@@ -46,15 +51,27 @@ export class MessageFilter<T> {
       this.onSkip(decoded);
       return [];
     }
-    const identity = identityOf(decoded);
-    if ((this.#given.get(identity) ?? this.#givenEarlier.get(identity) ?? item.item) !== item.item) return [];
-    this.#given.set(identity, item.item);
+    return this.#itemOf(decoded) === item.item ? [decoded] : [];
+  };
+
+  /** The item that has first brought this message. Few ids are used twice, so only those need a longer name. */
+  #itemOf({ record: { item, messageId, fingerprint }, author }: Message<T>): bigint {
+    const own = { item, fingerprint, author };
+    const first = this.#remember(messageId, own);
+    const isSame = first.fingerprint === fingerprint && first.author === author;
+    return isSame ? first.item : this.#remember(`${messageId} ${fingerprint} ${author}`, own).item;
+  }
+
+  /** Returns the first message with this name. */
+  #remember(name: string, message: Given): Given {
+    const first = this.#given.get(name) ?? this.#givenEarlier.get(name) ?? message;
+    this.#given.set(name, first);
     if (this.#given.size > REMEMBERED) {
       this.#givenEarlier = this.#given;
       this.#given = new Map();
     }
-    return [decoded];
-  };
+    return first;
+  }
 
   /** The report of an order whose records the reader may have got as messages. */
   #erasureOf(item: Item): Skipped | null {

@@ -73,6 +73,7 @@ export function decodeRecord<T, Source extends Decodable>(
   record: Source,
   parse: Parse<T> | undefined,
   lineage: Lineage,
+  ownPosition?: string,
 ): Message<T, Source> | Unreadable {
   if (!record.payload) return { reason: "sealed" };
   if (record.isRefused || REFUSED_AUTHORSHIPS.includes(record.authorship)) return { reason: "author" };
@@ -80,9 +81,10 @@ export function decodeRecord<T, Source extends Decodable>(
   if (!("data" in parsed)) return parsed;
   const { author = null, createdAtMs, messageId, lastHidden } = record;
   // The header has the provider's time, and the id has the writer's.
-  const [, date] = (!author && DATED_ID.exec(messageId ?? "")) || [];
+  const date = author ? undefined : DATED_ID.exec(messageId ?? "")?.[1];
   const createdAt = new Date(Number(date ? `0x${date}` : createdAtMs));
-  const position = positionOfRecord(record, lineage) + (lastHidden ? positionOfRecord(lastHidden, lineage) : "");
+  const own = ownPosition ?? positionOfRecord(record, lineage);
+  const position = lastHidden ? own + positionOfRecord(lastHidden, lineage) : own;
   return { data: parsed.data, author, isOwner: record.authorship === "owner", createdAt, position, record };
 }
 
@@ -146,7 +148,7 @@ export function decodeItem<T>(item: Item, parse: Parse<T> | undefined, lineage: 
   if (item.kind === "gap" || item.kind === "snapshot") return { reason: "gap", item, positions: [] };
   if (item.kind === "erased") return { reason: "erased", item, positions: [item.position] };
   if (!("record" in item) || item.record !== "application") return null;
-  const decoded = decodeRecord(item, parse, lineage);
+  const decoded = decodeRecord(item, parse, lineage, item.position);
   return "reason" in decoded ? { ...decoded, item, positions: [item.position] } : decoded;
 }
 

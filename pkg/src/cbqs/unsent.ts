@@ -35,12 +35,23 @@ export interface ListedMessage<T> extends Pick<Message<T>, "data" | "author" | "
 
 type Own<T> = ListedMessage<T> & { outbox: OutboxEntry };
 
-const UNCHANGED = { editedAt: null, reactions: Object.freeze([]) };
+const NO_REACTIONS = Object.freeze([]);
 
 export function toListed<T>(message: Message<T>): ListedMessage<T> {
   const { data, author, isOwner, createdAt, record } = message;
-  const names = { key: keyOf(record), id: record.messageId };
-  return { ...names, data, author, isOwner, createdAt, ...UNCHANGED, state: "confirmed", message, outbox: null };
+  return {
+    key: keyOf(record),
+    id: record.messageId,
+    data,
+    author,
+    isOwner,
+    createdAt,
+    editedAt: null,
+    reactions: NO_REACTIONS,
+    state: "confirmed",
+    message,
+    outbox: null,
+  };
 }
 
 const stateOf = ({ state }: OutboxEntry): ListedMessage<unknown>["state"] =>
@@ -49,10 +60,12 @@ const stateOf = ({ state }: OutboxEntry): ListedMessage<unknown>["state"] =>
 export class UnsentMessages<T> {
   /** By entry. The outbox drops the payload of a durable entry, which stays here until the list has read its place. */
   #own = new Map<bigint, Own<T>>();
-  readonly #listed = new WeakMap<object, ListedMessage<T> | null>();
-  /** The messages of the last call of `after`, and their keys. */
+  readonly #parsed = new WeakMap<OwnRow, Own<T> | null>();
+  /** The messages of the last call of `after`, and the first of them with each id. */
   readonly #shown: ListedMessage<T>[] = [];
-  readonly #keys = new Set<string>();
+  readonly #byId = new Map<string, ListedMessage<T>>();
+  /** The keys of the others. Few ids are used twice. */
+  readonly #otherKeys = new Set<string>();
   /** The failed entries whose key the device has lost. They have no `data`, so they are no messages. */
   unreadable: readonly OutboxEntry[] = [];
 
@@ -88,27 +101,37 @@ export class UnsentMessages<T> {
     const own = [...this.#own.values()].sort((a, b) => Number(a.outbox.entry - b.outbox.entry));
     // An append that was tried again stands for its failed attempt.
     const latest = new Map(own.map((entry) => [entry.key, entry]));
-    return this.#shown.concat([...latest.values()].filter(({ key }) => !this.#keys.has(key)));
+    return this.#shown.concat([...latest.values()].filter((entry) => !this.#hasKeyOf(entry)));
   }
 
   /** A list mostly grows at its end, so only the messages after the unchanged ones are converted. */
   #show(messages: readonly Message<T>[]): void {
     const changed = this.#shown.findIndex(({ message }, at) => message !== messages[at]);
-    if (changed >= 0) for (const { key } of this.#shown.splice(changed)) this.#keys.delete(key);
-    for (const message of messages.slice(this.#shown.length)) {
-      let shown = this.#listed.get(message) ?? toListed(message);
-      // Two members have sent the same bytes under one id.
-      if (this.#keys.has(shown.key)) shown = { ...shown, key: `${shown.key} ${message.record.item}` };
-      this.#keys.add(shown.key);
-      this.#listed.set(message, shown);
-      this.#shown.push(shown);
+    const former = new Map<Message<T> | null, ListedMessage<T>>();
+    for (const entry of changed < 0 ? [] : this.#shown.splice(changed)) {
+      former.set(entry.message, entry);
+      if (this.#byId.get(entry.id) === entry) this.#byId.delete(entry.id);
+      else this.#otherKeys.delete(entry.key);
     }
+    for (const message of messages.slice(this.#shown.length)) {
+      let entry = former.get(message) ?? toListed(message);
+      // Two members have sent the same bytes under one id.
+      if (this.#hasKeyOf(entry)) entry = { ...entry, key: `${entry.key} ${message.record.item}` };
+      if (this.#byId.has(entry.id)) this.#otherKeys.add(entry.key);
+      else this.#byId.set(entry.id, entry);
+      this.#shown.push(entry);
+    }
+  }
+
+  #hasKeyOf({ id, key }: ListedMessage<T>): boolean {
+    const first = this.#byId.get(id);
+    return first !== undefined && (first.key === key || this.#otherKeys.has(key));
   }
 
   /** Null for a row that is no message. Each row is parsed once. */
   #toOwn(row: OwnRow): Own<T> | null {
     const { content, fingerprint, createdAtMs = 0 } = row;
-    if (content && !this.#listed.has(row)) {
+    if (content && !this.#parsed.has(row)) {
       const { hold: _, ...outbox } = row.outbox;
       const { session } = this.remuda;
       const parsed = parseData(content, this.parse);
@@ -120,14 +143,15 @@ export class UnsentMessages<T> {
         author: session.authors && !isOwner ? session.user : null,
         isOwner,
         createdAt: new Date(createdAtMs),
-        ...UNCHANGED,
+        editedAt: null,
+        reactions: NO_REACTIONS,
         state: stateOf(outbox),
         message: null,
         outbox,
       };
-      this.#listed.set(row, own || null);
+      this.#parsed.set(row, own || null);
     }
-    return (this.#listed.get(row) ?? null) as Own<T> | null;
+    return this.#parsed.get(row) ?? null;
   }
 
   #takeUnreadable(rows: OwnRow[]): boolean {
