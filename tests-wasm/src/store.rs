@@ -7,13 +7,13 @@ use std::rc::Rc;
 use std::task::{Context, Waker};
 
 use js_sys::{Array, Function, Object, Promise, Reflect};
-use remuda_position::feed::{items_after, standing, suite as feed_suite, Ledger, SourceKey};
 use remuda_position::outbox::{OutboxChange, OutboxChanges, OutboxKey, OutboxState, OutboxWrite};
 use remuda_position::suite::{self, Database};
-use remuda_position::topic::suite::{self as topic_suite, TopicDatabase};
 use remuda_position::{
     Anchor, CheckpointEnd, FastPosition, Fence, PositionKey, RowBytes, Store, StoreError, StoredPosition, WriteSet,
 };
+use remuda_topics::feed::{items_after, standing, suite as feed_suite, Ledger, SourceKey};
+use remuda_topics::position::suite::{self as topic_suite, TopicDatabase};
 use remuda_web::IdbStore;
 use remuda_wire::codec::Canonical;
 use remuda_wire::request::AppendRequest;

@@ -3,15 +3,15 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
-use remuda_position::topic::message::found;
-use remuda_position::topic::processing::{install_created_group, process, progress, Step};
-use remuda_position::topic::processor::Applied;
-use remuda_position::topic::receipt::receive;
-use remuda_position::topic::suite::TopicDatabase;
 use remuda_testkit::builder::rows::{group, prefix};
 use remuda_testkit::topics::crash::survive_every_step;
 use remuda_testkit::topics::model::{play, Check};
 use remuda_testkit::topics::Script;
+use remuda_topics::position::message::found;
+use remuda_topics::position::processing::{install_created_group, process, progress, Step};
+use remuda_topics::position::processor::Applied;
+use remuda_topics::position::receipt::receive;
+use remuda_topics::position::suite::TopicDatabase;
 use remuda_web::IdbStore;
 use remuda_wire::Bytes32;
 

@@ -13,7 +13,7 @@ use remuda::topics::{
     Prepared, Processor, Scope, SyncError, Topic, TopicKind, Topics,
 };
 use remuda::{Callback, Failure, Storage};
-use remuda_position::topic::message::{found, import};
+use remuda_topics::position::message::{found, import};
 use remuda_web::clock::{now_ms, random_bytes, sleep_until};
 use remuda_web::IdbStore;
 use remuda_wire::Bytes32;

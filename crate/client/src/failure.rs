@@ -8,7 +8,7 @@ use remuda_session::{ApiMisuse, CloseCause, ErrorKind, ProviderError, TransportE
 use remuda_wire::{Refusal, Remedy};
 
 /// A page on another origin sees a proxy's refusal only as a failed request.
-pub(crate) const HIDDEN_REFUSAL: &str = "If only large requests fail, raise the proxy's size limit: \
+pub const HIDDEN_REFUSAL: &str = "If only large requests fail, raise the proxy's size limit: \
     a browser hides an HTTP 413 that has no CORS headers.";
 
 /// What went wrong, in a form that crosses to an application unchanged.

@@ -7,7 +7,6 @@
 //!  frames    ─▶ verify ─▶ Commit ─▶ handle_committed ─▶ Event::Committed
 //! ```
 //! The driver gives one input, drains [`Engine::poll_output`] until it is empty, then sleeps until [`Engine::wake_at`].
-//! [`topic_engine`] is the same for the streaming document, over [`receiver`]: static streams, queries and receipts.
 //! What is appended goes through the outbox of the database, and is sent from there: [`Engine::handle_enqueued`].
 //! What a consumer group leases is told by [`Event::Group`], and settled by [`Engine::decide`].
 //! Frames are applied in the order in which they came; while a key is read or a commit is under way they wait.
@@ -32,6 +31,7 @@ mod failure;
 mod feed;
 mod floor_rule;
 mod group;
+mod grpc_failure;
 mod key_book;
 mod keyring;
 mod load;
@@ -40,12 +40,10 @@ mod outbox;
 mod outcome;
 mod owner_facts;
 mod range_read;
-pub mod receiver;
 mod recorder;
 mod seen;
 mod start;
 mod subscription;
-pub mod topic_engine;
 mod trail;
 mod verifier;
 mod watermarks;
@@ -59,7 +57,7 @@ pub use earlier::{EarlierReader, SharedChecks};
 pub use engine::{Engine, EngineConfig, Output, SnapshotDraft, SnapshotPart, TailKey, TimeReading};
 pub use error_kind::ErrorKind;
 pub use event::{BatchSummary, Connection, Event, FollowedBatch, Hydrated, SegmentSummary, TransitionSummary};
-pub use failure::{Failure, Finding};
+pub use failure::{Failure, Finding, HIDDEN_REFUSAL};
 pub use floor_rule::FloorRule;
 pub use group::{undecryptable, Decision, GroupId, GroupNews};
 pub use keyring::{Keyring, OpenedPayload};

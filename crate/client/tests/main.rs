@@ -2,4 +2,3 @@
 
 mod chain_quorum;
 mod member_keys;
-mod receiver;

@@ -9,10 +9,6 @@
 //!
 //! [`outbox`] is what goes the other way: appends, kept from before they are sent until it is known what came of them.
 //!
-//! [`topic`] is the same for the streaming document: F, P and D of topics, in a [`topic::store::TopicStore`].
-//!
-//! [`feed`] is the same for sources whose verification is their own: Watchtower feeds and BPS broadcasts.
-//!
 //! Pure: a [`Store`] is a trait; this crate has only the one in memory.
 #![no_std]
 extern crate alloc;
@@ -23,7 +19,6 @@ mod boundary;
 mod dead_letter;
 mod delivered;
 mod evidence;
-pub mod feed;
 pub mod history;
 mod item;
 pub mod memory;
@@ -32,7 +27,6 @@ pub mod retention;
 mod store;
 #[cfg(feature = "suite")]
 pub mod suite;
-pub mod topic;
 
 pub use admission::{Admission, AdmissionBudget, Passage};
 pub use beginning::{AcceptedGap, HeadStart};

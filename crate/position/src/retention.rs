@@ -11,15 +11,20 @@ pub struct Retention {
     pub max_bytes: Option<u64>,
 }
 
-pub(crate) struct ItemSize {
+/// The facts by which [`Retention`] judges one stored item.
+#[derive(Debug)]
+pub struct ItemSize {
+    /// The item's number.
     pub number: u64,
+    /// Its encoded size.
     pub bytes: usize,
+    /// Its creation time, if it has one.
     pub created_at_ms: Option<u64>,
 }
 
 impl Retention {
     /// The prefix of `items` to delete.
-    pub(crate) fn expired(self, items: &[ItemSize]) -> &[ItemSize] {
+    pub fn expired(self, items: &[ItemSize]) -> &[ItemSize] {
         let by_item = items.partition_point(|item| Some(item.number) <= self.through);
         // An undated item, such as a gap, goes only with a later dated one.
         let dated = items.iter().zip(1..).filter(|(item, _)| item.created_at_ms.is_some());
@@ -44,7 +49,8 @@ pub struct Usage {
 }
 
 impl Usage {
-    pub(crate) fn of(items: &[ItemSize]) -> Self {
+    /// The amount of `items`.
+    pub fn of(items: &[ItemSize]) -> Self {
         let mut usage = Self::default();
         items.iter().for_each(|item| usage.add(1, item.bytes));
         usage

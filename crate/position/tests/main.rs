@@ -6,4 +6,3 @@ mod holds;
 mod memory_store;
 mod model;
 mod outbox;
-mod topics;

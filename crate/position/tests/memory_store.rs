@@ -1,15 +1,12 @@
-//! The memory stores pass the suites of every store.
+//! The memory store passes the suite of every store.
 
 use std::future::Future;
 use std::pin::pin;
 use std::rc::Rc;
 use std::task::{Context, Poll, Waker};
 
-use remuda_position::feed::suite as feed_suite;
 use remuda_position::memory::MemoryStore;
 use remuda_position::suite::{self, Database};
-use remuda_position::topic::memory::MemoryTopicStore;
-use remuda_position::topic::suite::{self as topic_suite, TopicDatabase};
 use remuda_position::{
     Anchor, Boundary, CheckpointEnd, FastPosition, PositionKey, RowBytes, Store, StoredPosition, WriteSet,
 };
@@ -40,21 +37,6 @@ impl Database for Shared {
 #[test]
 fn passes_the_store_suite() {
     assert_eq!(now(suite::run(|_| Shared(Rc::default()))), suite::CASES);
-}
-
-struct SharedTopics(Rc<MemoryTopicStore>);
-
-impl TopicDatabase for SharedTopics {
-    type Store = Rc<MemoryTopicStore>;
-
-    async fn open(&self) -> Self::Store {
-        Rc::clone(&self.0)
-    }
-}
-
-#[test]
-fn passes_the_suite_of_topics() {
-    assert_eq!(now(topic_suite::run(|_| SharedTopics(Rc::default()))), topic_suite::CASES);
 }
 
 /// After a re-genesis the chain id, the stream id and the scope may all be what they were.
@@ -99,9 +81,4 @@ fn rows_of_another_chain_instance_are_never_resumed_from() {
         assert_eq!(Boundary::empty(ours).cursor(), None, "it begins anew");
         assert_eq!(now(store.load(foreign)), Ok(Some(stored.clone())), "history is kept under its own name");
     }
-}
-
-#[test]
-fn passes_the_suite_of_feeds() {
-    assert_eq!(now(feed_suite::run(|_| SharedTopics(Rc::default()))), feed_suite::CASES);
 }

@@ -18,7 +18,7 @@ pub mod isolation;
 pub mod random;
 #[cfg(feature = "full")]
 pub mod samples;
-#[cfg(feature = "full")]
+#[cfg(feature = "topics")]
 pub mod topics;
 pub mod vector;
 #[cfg(feature = "full")]

@@ -11,13 +11,9 @@ use axum::http::{Method, Request};
 use axum::Router;
 use clap::ValueEnum;
 use http_body_util::BodyExt;
-use remuda_client::receiver::{Output, QueryId, Receiver, ReceiverEvent, StreamId, StreamsConfig};
 use remuda_dev_provider::backend::fault::Fault;
 use remuda_dev_provider::backend::settings::BackendSettings;
 use remuda_dev_provider::backend::Backend;
-use remuda_position::topic::limits::ReceiptLimits;
-use remuda_position::topic::memory::MemoryTopicStore;
-use remuda_position::topic::receipt::{receive, received};
 use remuda_provider::topics::entry::Entry;
 use remuda_session::entropy::Entropy;
 use remuda_session::Backoff;
@@ -27,6 +23,10 @@ use remuda_streaming::proto::client_envelope::Payload;
 use remuda_streaming::proto::{ClientEnvelope, GroupMessage};
 use remuda_streaming::{Bytes, SequenceId, Topic};
 use remuda_testkit::builder::rows::group;
+use remuda_topics::position::limits::ReceiptLimits;
+use remuda_topics::position::memory::MemoryTopicStore;
+use remuda_topics::position::receipt::{receive, received};
+use remuda_topics::receiver::{Output, QueryId, Receiver, ReceiverEvent, StreamId, StreamsConfig};
 use tokio::sync::{mpsc, watch};
 use tokio::task::AbortHandle;
 use tokio::time::{sleep_until, Instant};
@@ -207,7 +207,7 @@ async fn each_fault_by_name_is_survived_with_every_row() {
         last = served.publish(2, 3);
         page.until(group(2), last).await;
         let refused = page.events.iter().filter_map(|event| match event {
-            ReceiverEvent::Reconnecting(remuda_client::receiver::StreamEnd::Refused(refused)) => Some(*refused),
+            ReceiverEvent::Reconnecting(remuda_topics::receiver::StreamEnd::Refused(refused)) => Some(*refused),
             _ => None,
         });
         let refused: BTreeSet<_> = refused.map(|refused| refused.code()).collect();

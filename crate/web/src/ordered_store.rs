@@ -1,9 +1,9 @@
 //! The two stores of ordered rows, of feeds and of topics: durable by default, in memory only when asked for by name.
 
-use remuda_position::topic::key::KeyRange;
-use remuda_position::topic::memory::MemoryTopicStore;
-use remuda_position::topic::store::{Change, Entry, TopicStore};
 use remuda_position::StoreError;
+use remuda_topics::position::key::KeyRange;
+use remuda_topics::position::memory::MemoryTopicStore;
+use remuda_topics::position::store::{Change, Entry, TopicStore};
 
 use crate::IdbStore;
 

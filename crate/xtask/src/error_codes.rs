@@ -7,11 +7,12 @@ use std::path::Path;
 use anyhow::{ensure, Context, Result};
 
 /// Where codes are that are no verdict on a peer.
-const SOURCES: [&str; 11] = [
+const SOURCES: [&str; 12] = [
     "crate/bps/src",
     "crate/session/src",
     "crate/position/src",
     "crate/client/src",
+    "crate/topics/src",
     "crate/web/src",
     "crate/wasm/client/src",
     "crate/wasm/feeds/src",

@@ -11,7 +11,7 @@ use crate::workspace::Workspace;
 /// The crate whose test it is.
 const PACKAGE: &str = "remuda-testkit";
 /// The crate of the positions of topics.
-const TOPICS: &str = "remuda-position";
+const TOPICS: &str = "remuda-topics";
 /// The tests that run schedules begin with this.
 const TESTS: &str = "on_any_schedule";
 

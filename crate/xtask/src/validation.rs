@@ -38,7 +38,7 @@ const VERDICTS: &str = "spec/VERDICTS.md";
 /// Planes of these rules; those of other documents come with their own lists.
 const PLANES: [&str; 7] = ["decode", "protocol", "verify", "admission", "endpoint", "evidence", "streaming"];
 /// Where a verdict may be said.
-const SOURCES: [&str; 6] = ["wire", "verify", "session", "position", "streaming", "client"];
+const SOURCES: [&str; 7] = ["wire", "verify", "session", "position", "streaming", "client", "topics"];
 /// How many names a cell shows.
 const SHOWN: usize = 3;
 

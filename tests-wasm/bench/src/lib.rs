@@ -7,12 +7,12 @@ use std::cell::RefCell;
 use std::collections::VecDeque;
 
 use js_sys::{Array, Date, Function, Reflect, Uint8Array};
-use remuda_position::topic::limits::{Limit, ReceiptLimits};
-use remuda_position::topic::receipt::receive;
-use remuda_position::topic::store::RecallingStore;
 use remuda_streaming::OrderedPrefix;
 use remuda_testkit::bench::{self, Scene};
 use remuda_testkit::builder::rows::{group, prefix};
+use remuda_topics::position::limits::{Limit, ReceiptLimits};
+use remuda_topics::position::receipt::receive;
+use remuda_topics::position::store::RecallingStore;
 use remuda_verify::authentic::OneKey;
 pub use remuda_wasm_simd_link::use_kernels;
 use remuda_web::IdbStore;

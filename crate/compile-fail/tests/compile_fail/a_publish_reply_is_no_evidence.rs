@@ -1,8 +1,8 @@
 //! What a publish reply says moves no received boundary.
 
-use remuda_position::topic::limits::ReceiptLimits;
-use remuda_position::topic::memory::MemoryTopicStore;
-use remuda_position::topic::receipt::receive;
+use remuda_topics::position::limits::ReceiptLimits;
+use remuda_topics::position::memory::MemoryTopicStore;
+use remuda_topics::position::receipt::receive;
 use remuda_streaming::proto::PublishResponse;
 
 async fn advance(store: &MemoryTopicStore, told: PublishResponse) {

@@ -1,6 +1,6 @@
 //! F, P and H are places of different kinds.
 
-use remuda_position::topic::place::{Processed, Received};
+use remuda_topics::position::place::{Processed, Received};
 use remuda_streaming::{SequenceId, Target};
 
 fn processed(received: Received) -> Processed {

@@ -4,10 +4,10 @@ use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 
 use futures_util::lock::Mutex;
-use remuda_client::topic_engine::{CallFailure, TopicEvent};
-use remuda_position::topic::message::found;
 use remuda_position::StoreError;
 use remuda_session::ApiMisuse;
+use remuda_topics::engine::{CallFailure, TopicEvent};
+use remuda_topics::position::message::found;
 use remuda_web::network::{self, Pause};
 use remuda_web::topics::backend::Backend;
 use remuda_web::topics::{TopicsCommand, TopicsCommands, TopicsDriver};

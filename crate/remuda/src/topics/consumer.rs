@@ -3,8 +3,8 @@
 use std::rc::{Rc, Weak};
 
 use futures_util::stream::{self, LocalBoxStream};
-use remuda_position::topic::consumer::{end_lease, Consumer, DeliveryRefused, HandoffToken};
-use remuda_position::topic::limits::DEFAULT_CONSUMER_RENEWAL_MS;
+use remuda_topics::position::consumer::{end_lease, Consumer, DeliveryRefused, HandoffToken};
+use remuda_topics::position::limits::DEFAULT_CONSUMER_RENEWAL_MS;
 use remuda_web::clock::{now_ms, sleep_until};
 use remuda_web::locks::{self, Lock};
 use remuda_wire::Bytes32;

@@ -8,10 +8,10 @@ use futures_channel::oneshot;
 use futures_util::future::select;
 use futures_util::stream::{self, LocalBoxStream};
 use futures_util::StreamExt;
-use remuda_client::receiver::StreamEnd;
-use remuda_client::topic_engine::{CallFailure, TopicEvent};
-use remuda_position::topic::limits::ACTIVE_DATABASE_POLL_INTERVAL_MS;
 use remuda_streaming::GrpcCode;
+use remuda_topics::engine::{CallFailure, TopicEvent};
+use remuda_topics::position::limits::ACTIVE_DATABASE_POLL_INTERVAL_MS;
+use remuda_topics::receiver::StreamEnd;
 use remuda_web::clock::{now_ms, sleep_until};
 
 use super::{Delivery, Dependency, Topics, TopicsStatus};

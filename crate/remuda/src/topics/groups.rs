@@ -1,9 +1,9 @@
 //! The followed topics, and the stored state of groups.
 
-use remuda_position::topic::interest::{follow, unfollow};
-use remuda_position::topic::processing::{discovered_groups, install_created_group};
-use remuda_position::topic::state::{deactivate, read_state, replace_state};
 use remuda_position::StoreError;
+use remuda_topics::position::interest::{follow, unfollow};
+use remuda_topics::position::processing::{discovered_groups, install_created_group};
+use remuda_topics::position::state::{deactivate, read_state, replace_state};
 
 use super::{Applied, Topic, TopicKind, Topics};
 use crate::Failure;

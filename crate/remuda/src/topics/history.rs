@@ -4,9 +4,9 @@ use std::future::ready;
 
 use futures_util::stream::{self, LocalBoxStream};
 use futures_util::{Stream, StreamExt, TryStreamExt};
-use remuda_position::topic::message::{delete, import};
-use remuda_position::topic::prune;
-use remuda_position::topic::reader::{beginning, page, ReplayReader};
+use remuda_topics::position::message::{delete, import};
+use remuda_topics::position::prune;
+use remuda_topics::position::reader::{beginning, page, ReplayReader};
 use remuda_wire::Bytes32;
 
 use super::{date_now_ms, Delivery, DeliveryCursor, DeliveryNumber, NewMessage, Retention, Scope, Topics, Usage};

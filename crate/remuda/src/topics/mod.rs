@@ -42,20 +42,20 @@ pub use events::Event;
 pub use open::Options;
 pub use plaintext::Plaintext;
 pub use progress::{Positions, SyncError};
-pub use remuda_client::receiver::{Cause, Unfinished};
-pub use remuda_client::topic_engine::{CatchUp, ConnectionState, Processing, Summary, TopicStatus};
 pub use remuda_position::retention::{Retention, Usage};
-pub use remuda_position::topic::consumer::{Delivery, DeliveryCursor, Scope};
-pub use remuda_position::topic::dependency::Dependency;
-pub use remuda_position::topic::message::{Message, MessageKind, NewMessage};
-pub use remuda_position::topic::obligation::Obligation;
-pub use remuda_position::topic::outbox::{Stage, Unsent};
-pub use remuda_position::topic::place::{Delivered, DeliveryNumber, Processed, Received};
-pub use remuda_position::topic::processor::{
+pub use remuda_streaming::{Bytes, OrderedPrefix, SequenceId, Topic, TopicKind};
+pub use remuda_topics::engine::{CatchUp, ConnectionState, Processing, Summary, TopicStatus};
+pub use remuda_topics::position::consumer::{Delivery, DeliveryCursor, Scope};
+pub use remuda_topics::position::dependency::Dependency;
+pub use remuda_topics::position::message::{Message, MessageKind, NewMessage};
+pub use remuda_topics::position::obligation::Obligation;
+pub use remuda_topics::position::outbox::{Stage, Unsent};
+pub use remuda_topics::position::place::{Delivered, DeliveryNumber, Processed, Received};
+pub use remuda_topics::position::processor::{
     Applied, Attempt, Block, IdentityReference, Join, JoinAnchor, Outcome, Preparation, PrepareRefused, Prepared,
     Processor, RejectionReason,
 };
-pub use remuda_streaming::{Bytes, OrderedPrefix, SequenceId, Topic, TopicKind};
+pub use remuda_topics::receiver::{Cause, Unfinished};
 pub use remuda_web::topics::TopicsStatus;
 
 /// For the npm package, which elects one tab to connect and reads across a worker's boundary.

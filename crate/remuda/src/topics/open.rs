@@ -2,8 +2,8 @@
 
 use std::rc::Rc;
 
-use remuda_position::topic::memory::MemoryTopicStore;
 use remuda_position::StoreError;
+use remuda_topics::position::memory::MemoryTopicStore;
 use remuda_web::{IdbStore, Notes, OrderedStore};
 
 use super::client::Parts;

@@ -6,11 +6,11 @@ use std::rc::Rc;
 
 use futures_channel::oneshot;
 use futures_util::future::{select, Either};
-use remuda_client::receiver::SyncOutcome;
-use remuda_position::topic::consumer::delivered;
-use remuda_position::topic::interest::interests;
-use remuda_position::topic::processing::{progress, rejections};
 use remuda_session::ApiMisuse;
+use remuda_topics::position::consumer::delivered;
+use remuda_topics::position::interest::interests;
+use remuda_topics::position::processing::{progress, rejections};
+use remuda_topics::receiver::SyncOutcome;
 use remuda_web::topics::{TopicsCommand, TopicsDriver};
 use remuda_wire::Remedy;
 

@@ -1,8 +1,8 @@
 //! Sends. Each is stored first, then published until its outcome is known.
 
-use remuda_position::topic::outbox::{cancel, outbox};
-use remuda_position::topic::recent::Recent;
-use remuda_position::topic::sending::{dismiss, enqueue, outcome, SendOutcome, SendRefused};
+use remuda_topics::position::outbox::{cancel, outbox};
+use remuda_topics::position::recent::Recent;
+use remuda_topics::position::sending::{dismiss, enqueue, outcome, SendOutcome, SendRefused};
 use remuda_web::clock::now_ms;
 
 use super::{Topic, Topics, Unsent};

@@ -3,18 +3,18 @@
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeSet;
 
-use remuda_position::topic::consumer::{delivered, Consumer, DeliveryError, Scope};
-use remuda_position::topic::key::KeyRange;
-use remuda_position::topic::limits::{ReceiptLimits, DEFAULT_CONSUMER_LEASE_DURATION_MS};
-use remuda_position::topic::message::found;
-use remuda_position::topic::processing::{install_created_group, process_all, progress, rejections, Step};
-use remuda_position::topic::processor::Applied;
-use remuda_position::topic::reader::{beginning, ReplayReader};
-use remuda_position::topic::receipt::{receive, received};
-use remuda_position::topic::store::{Change, Entry, TopicStore};
-use remuda_position::topic::welcome::{process_welcome, unresolved};
 use remuda_position::StoreError;
 use remuda_streaming::{OrderedPrefix, SequenceId, Topic};
+use remuda_topics::position::consumer::{delivered, Consumer, DeliveryError, Scope};
+use remuda_topics::position::key::KeyRange;
+use remuda_topics::position::limits::{ReceiptLimits, DEFAULT_CONSUMER_LEASE_DURATION_MS};
+use remuda_topics::position::message::found;
+use remuda_topics::position::processing::{install_created_group, process_all, progress, rejections, Step};
+use remuda_topics::position::processor::Applied;
+use remuda_topics::position::reader::{beginning, ReplayReader};
+use remuda_topics::position::receipt::{receive, received};
+use remuda_topics::position::store::{Change, Entry, TopicStore};
+use remuda_topics::position::welcome::{process_welcome, unresolved};
 use remuda_wire::Bytes32;
 
 use super::{identity, stable_id, welcome, Script};

@@ -6,17 +6,17 @@ pub mod model;
 
 use std::cell::Cell;
 
-use remuda_position::topic::key::{Key, KeyRange};
-use remuda_position::topic::limits::{Limit, ReceiptLimits};
-use remuda_position::topic::memory::MemoryTopicStore;
-use remuda_position::topic::message::{MessageKind, NewMessage};
-use remuda_position::topic::processor::{
+use remuda_position::StoreError;
+use remuda_streaming::{SequenceId, Topic, TopicKind};
+use remuda_topics::position::key::{Key, KeyRange};
+use remuda_topics::position::limits::{Limit, ReceiptLimits};
+use remuda_topics::position::memory::MemoryTopicStore;
+use remuda_topics::position::message::{MessageKind, NewMessage};
+use remuda_topics::position::processor::{
     Applied, Attempt, Block, IdentityReference, Join, JoinAnchor, Outcome, Preparation, PrepareRefused, Prepared,
     Processor, RejectionReason,
 };
-use remuda_position::topic::store::{Change, Entry, TopicStore};
-use remuda_position::StoreError;
-use remuda_streaming::{SequenceId, Topic, TopicKind};
+use remuda_topics::position::store::{Change, Entry, TopicStore};
 use remuda_wire::preimage::keccak256;
 use remuda_wire::Bytes32;
 

@@ -6,18 +6,18 @@
 use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet};
 
-use remuda_position::topic::consumer::{delivered, Consumer, DeliveryError, DeliveryRefused, HandoffToken, Scope};
-use remuda_position::topic::limits::{ReceiptLimits, DEFAULT_CONSUMER_LEASE_DURATION_MS};
-use remuda_position::topic::message::found;
-use remuda_position::topic::obligation::{measure_all, Obligation};
-use remuda_position::topic::processing::{install_created_group, process, progress, rejections, Step};
-use remuda_position::topic::processor::Applied;
-use remuda_position::topic::reader::{beginning, ReplayReader};
-use remuda_position::topic::receipt::{receive, ReceiptRefused};
-use remuda_position::topic::store::{RecallingStore, TopicStore};
-use remuda_position::topic::welcome::{process_welcome, unresolved};
 use remuda_position::StoreError;
 use remuda_streaming::{OrderedPrefix, SequenceId, Target, Topic};
+use remuda_topics::position::consumer::{delivered, Consumer, DeliveryError, DeliveryRefused, HandoffToken, Scope};
+use remuda_topics::position::limits::{ReceiptLimits, DEFAULT_CONSUMER_LEASE_DURATION_MS};
+use remuda_topics::position::message::found;
+use remuda_topics::position::obligation::{measure_all, Obligation};
+use remuda_topics::position::processing::{install_created_group, process, progress, rejections, Step};
+use remuda_topics::position::processor::Applied;
+use remuda_topics::position::reader::{beginning, ReplayReader};
+use remuda_topics::position::receipt::{receive, ReceiptRefused};
+use remuda_topics::position::store::{RecallingStore, TopicStore};
+use remuda_topics::position::welcome::{process_welcome, unresolved};
 use remuda_wire::Bytes32;
 
 use super::{identity, place, small_limits, stable_id, welcome, FailingStore, Fault, Script};

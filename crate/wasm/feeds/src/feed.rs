@@ -5,10 +5,10 @@ use std::rc::Rc;
 
 use js_sys::{Array, Function};
 use remuda_client::Failure;
-use remuda_position::feed::prune::remove;
-use remuda_position::feed::SourceKey;
 use remuda_position::StoreError;
 use remuda_session::ApiMisuse;
+use remuda_topics::feed::prune::remove;
+use remuda_topics::feed::SourceKey;
 use remuda_wasm_js::object::{Builder, ToJs};
 use remuda_wasm_js::options::{function, optional_text};
 use remuda_wasm_js::source::{store, tell};

@@ -1,10 +1,10 @@
 //! What every source shares: its items, its standing, the event of new ones.
 
 use js_sys::{Array, Promise};
-use remuda_position::feed::prune::{self, CreatedAt};
-use remuda_position::feed::{items_after, standing, SourceKey, Standing};
 use remuda_position::retention::Retention;
 use remuda_position::StoreError;
+use remuda_topics::feed::prune::{self, CreatedAt};
+use remuda_topics::feed::{items_after, standing, SourceKey, Standing};
 use remuda_wasm_js::object::Builder;
 use remuda_wasm_js::options::{function, optional};
 use remuda_wasm_js::storage;

@@ -4,7 +4,7 @@ use std::rc::Rc;
 
 use js_sys::Function;
 use remuda_client::Failure;
-use remuda_position::topic::memory::MemoryTopicStore;
+use remuda_topics::position::memory::MemoryTopicStore;
 use remuda_web::clock::now_ms;
 use remuda_web::dial::{Endpoint, PlainLoopback, Transport};
 use remuda_web::{IdbStore, OrderedStore, Sessions};

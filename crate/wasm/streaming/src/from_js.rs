@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 
 use js_sys::Array;
-use remuda_position::topic::consumer::Scope;
-use remuda_position::topic::message::{MessageKind, NewMessage};
 use remuda_streaming::Topic;
+use remuda_topics::position::consumer::Scope;
+use remuda_topics::position::message::{MessageKind, NewMessage};
 use remuda_wasm_js::options::{bytes, digest, member, optional, optional_text, text, unprefixed};
 use remuda_wasm_js::thrown::{bad_argument, thrown};
 use remuda_wire::Bytes32;

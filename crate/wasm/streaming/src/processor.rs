@@ -4,12 +4,12 @@ use std::cell::Cell;
 
 use js_sys::{Array, Function};
 use remuda_client::Failure;
-use remuda_position::topic::processor::{
+use remuda_streaming::{SequenceId, Topic};
+use remuda_topics::position::processor::{
     Applied, Attempt, Block, IdentityReference, Join, JoinAnchor, Outcome, Preparation, PrepareRefused, Prepared,
     Processor, RejectionReason,
 };
-use remuda_position::topic::sending::MAX_FOLLOW_UP;
-use remuda_streaming::{SequenceId, Topic};
+use remuda_topics::position::sending::MAX_FOLLOW_UP;
 use remuda_wasm_js::object::{Builder, ToJs};
 use remuda_wasm_js::options::{bytes, flag, function, member, optional, optional_text, text, unsigned};
 use remuda_wasm_js::source::{failure_event, tell};

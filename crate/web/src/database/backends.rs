@@ -1,8 +1,8 @@
 //! The topics of a user's later backends. Their keys have a second prefix after that of the user, so signing out deletes them too.
 
-use remuda_position::topic::backends::{later_partitions, partition_of, FIRST};
-use remuda_position::topic::sending::count_queued;
 use remuda_position::StoreError;
+use remuda_topics::position::backends::{later_partitions, partition_of, FIRST};
+use remuda_topics::position::sending::count_queued;
 use remuda_wire::Bytes32;
 
 use super::IdbStore;

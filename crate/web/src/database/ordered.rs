@@ -1,9 +1,9 @@
 //! Ordered rows in IndexedDB, beside positions and rows of the same database: one snapshot a read, one strict transaction a
 //! commit.
 
-use remuda_position::topic::key::{Key, KeyRange};
-use remuda_position::topic::store::{Change, Entry, TopicStore};
 use remuda_position::StoreError;
+use remuda_topics::position::key::{Key, KeyRange};
+use remuda_topics::position::store::{Change, Entry, TopicStore};
 
 use super::object_store::{Addition, ObjectStore};
 use super::ranges::{read_range, read_ranges, MANY};

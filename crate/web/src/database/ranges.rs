@@ -5,9 +5,9 @@ use std::ops::Range;
 
 use futures_util::future::{try_join, try_join_all};
 use js_sys::Uint8Array;
-use remuda_position::topic::key::{Key, KeyRange};
-use remuda_position::topic::store::Entry;
 use remuda_position::StoreError;
+use remuda_topics::position::key::{Key, KeyRange};
+use remuda_topics::position::store::Entry;
 use vecmap::VecMap;
 
 use super::object_store::ObjectStore;

@@ -3,11 +3,11 @@
 //! Versions 1 and 2 had no users and no prefixes. Their data is not copied, so the upgrade needs no free space.
 //! The first user who opens a stream adopts its unprefixed data. Unprefixed topics, feeds and broadcasts belong to the default user.
 
-use remuda_position::feed::prune::{cursor_keys, has_no_items};
 use remuda_position::history::{delete_orders, stream_of, HistoryTransaction};
 use remuda_position::outbox::rows::unsent_lane;
 use remuda_position::outbox::OutboxKey;
 use remuda_position::{PositionKey, StoreError};
+use remuda_topics::feed::prune::{cursor_keys, has_no_items};
 use remuda_wire::codec::VersionOne;
 use remuda_wire::context::SigningContext;
 use remuda_wire::preimage::{keccak256, key_stream_id};

@@ -20,7 +20,7 @@ use std::pin::pin;
 use futures_channel::mpsc::{unbounded, UnboundedReceiver, UnboundedSender};
 use futures_util::future::{pending, select, Either};
 use futures_util::StreamExt;
-use remuda_position::feed::SourceKey;
+use remuda_topics::feed::SourceKey;
 use remuda_wire::preimage::keccak256;
 
 use crate::clock::{jitter as random, sleep_until};

@@ -9,8 +9,8 @@ use remuda_bps::publisher::{Publisher, PublisherConfig, PublisherOutput, Signatu
 use remuda_bps::signature::RecoverableSignature;
 use remuda_bps::stored::{index_bytes, index_from_bytes};
 use remuda_client::Failure;
-use remuda_position::feed::{Ledger, SourceKey};
 use remuda_position::StoreError;
+use remuda_topics::feed::{Ledger, SourceKey};
 use remuda_wire::Bytes32;
 use wasm_bindgen_futures::spawn_local;
 

@@ -7,8 +7,8 @@ use futures_channel::mpsc::UnboundedSender;
 use remuda_bps::stored::{index_bytes, index_from_bytes, StoredUpdate};
 use remuda_bps::subscriber::{DropCounters, Subscriber, SubscriberConfig, SubscriberOutput};
 use remuda_client::Failure;
-use remuda_position::feed::{Ledger, SourceKey};
 use remuda_position::StoreError;
+use remuda_topics::feed::{Ledger, SourceKey};
 
 pub use super::line::BrokerAddress;
 use super::line::{close_code, moment, Heard, Line};

@@ -2,9 +2,9 @@
 
 use futures_util::future::LocalBoxFuture;
 use futures_util::stream::LocalBoxStream;
-use remuda_client::receiver::{CallFailure, StreamEnd};
 use remuda_streaming::method::Method;
 use remuda_streaming::Bytes;
+use remuda_topics::receiver::{CallFailure, StreamEnd};
 
 /// One event of a stream.
 #[derive(Debug)]

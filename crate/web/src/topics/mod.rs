@@ -19,18 +19,18 @@ use futures_channel::mpsc::{unbounded, UnboundedSender};
 use futures_channel::oneshot;
 use futures_util::future::{select, AbortHandle, Either, FutureExt};
 use futures_util::stream::{abortable, once, LocalBoxStream, SelectAll, StreamExt};
-use remuda_client::receiver::{StreamId, StreamsConfig, SyncOutcome};
-use remuda_client::topic_engine::{
-    CallFailure, CallId, CatchUp, ConnectionState, Request, Summary, SyncId, TopicEngine, TopicEvent,
-};
 use remuda_client::Failure;
-use remuda_position::topic::dependency::Dependency;
-use remuda_position::topic::limits::MAX_FETCHED;
-use remuda_position::topic::processor::Processor;
-use remuda_position::topic::store::TopicStore;
 use remuda_session::entropy::Entropy;
 use remuda_session::{ApiMisuse, Backoff};
 use remuda_streaming::{Bytes, Topic};
+use remuda_topics::engine::{
+    CallFailure, CallId, CatchUp, ConnectionState, Request, Summary, SyncId, TopicEngine, TopicEvent,
+};
+use remuda_topics::position::dependency::Dependency;
+use remuda_topics::position::limits::MAX_FETCHED;
+use remuda_topics::position::processor::Processor;
+use remuda_topics::position::store::TopicStore;
+use remuda_topics::receiver::{StreamId, StreamsConfig, SyncOutcome};
 
 use self::backend::{Backend, StreamPart};
 use crate::clock::{now_ms, random_bytes, set_back_ms, sleep_until};

@@ -1,14 +1,14 @@
 //! Which crate may name which, as `crate/ARCHITECTURE.md` draws it.
 //!
 //! ```text
-//! wire <- verify <- position <- client <- web <- wasm
-//! wire <- session <- client          wire <- streaming <- position, session
+//! wire <- verify <- position <- client <- topics <- web <- wasm
+//! wire <- session <- client          wire <- streaming <- session, client, topics
 //! verify <- watchtower <- web     wire <- bps <- web
 //! store <- broker <- provider <- dev-provider     streaming, watchtower, bps <- provider
 //! ```
 //!
-//! The provider shares no machine with the client: it never names session, position or client, so that one
-//! misunderstanding cannot pass on both sides.
+//! The provider shares no machine with the client: it never names session, position, client or topics, so that
+//! one misunderstanding cannot pass on both sides.
 
 use anyhow::{bail, Result};
 
@@ -16,7 +16,7 @@ use super::{invariants, provider_layers};
 use crate::workspace::{Package, Workspace};
 
 /// A crate, and those that it may name in what it ships. Names without `remuda-`.
-const MAY_NAME: [(&str, &[&str]); 36] = [
+const MAY_NAME: [(&str, &[&str]); 37] = [
     ("wire", &[]),
     ("streaming", &["wire"]),
     ("curve", &[]),
@@ -25,12 +25,13 @@ const MAY_NAME: [(&str, &[&str]); 36] = [
     ("bps", &["wire"]),
     ("registry", &["wire"]),
     ("session", &["wire", "streaming"]),
-    ("position", &["wire", "verify", "streaming"]),
-    ("client", &["wire", "verify", "position", "session", "streaming", "watchtower", "bps"]),
-    ("web", &["wire", "verify", "position", "session", "client", "streaming", "watchtower", "bps"]),
-    ("remuda", &["wire", "verify", "registry", "position", "session", "client", "web", "streaming"]),
+    ("position", &["wire", "verify"]),
+    ("client", &["wire", "verify", "position", "session", "streaming"]),
+    ("topics", &["wire", "position", "session", "client", "streaming"]),
+    ("web", &["wire", "verify", "position", "session", "client", "topics", "streaming", "watchtower", "bps"]),
+    ("remuda", &["wire", "verify", "registry", "position", "session", "client", "topics", "web", "streaming"]),
     ("wasm-admin", &["wire", "verify", "registry", "wasm-js"]),
-    ("wasm-js", &["wire", "position", "client", "web"]),
+    ("wasm-js", &["wire", "position", "client", "topics", "web"]),
     (
         "wasm-client",
         &["wire", "verify", "position", "session", "client", "web", "registry", "remuda", "wasm-js", "wasm-simd-link"],
@@ -41,9 +42,12 @@ const MAY_NAME: [(&str, &[&str]); 36] = [
     ("wasm-reader", &["wire", "verify"]),
     ("wasm-recovery", &["wire", "verify", "watchtower"]),
     ("wasm-inspect", &["wire", "verify"]),
-    ("wasm-feeds", &["wire", "verify", "position", "session", "client", "web", "watchtower", "bps", "wasm-js"]),
+    (
+        "wasm-feeds",
+        &["wire", "verify", "position", "session", "client", "topics", "web", "watchtower", "bps", "wasm-js"],
+    ),
     ("wasm-testing", &["store", "broker", "provider", "dev-provider", "web"]),
-    ("wasm-streaming", &["wire", "position", "client", "web", "streaming", "remuda", "wasm-js"]),
+    ("wasm-streaming", &["wire", "client", "topics", "web", "streaming", "remuda", "wasm-js"]),
     ("wasm-verifier", &["wasm-simd-link", "wire", "verify", "streaming", "watchtower", "bps"]),
     ("store", &[]),
     ("store-postgres", &["store"]),
@@ -53,11 +57,11 @@ const MAY_NAME: [(&str, &[&str]); 36] = [
         &["wire", "verify", "registry", "store", "store-postgres", "broker", "streaming", "watchtower", "bps"],
     ),
     ("dev-provider", &["wire", "verify", "registry", "store", "broker", "provider", "streaming", "watchtower", "bps"]),
-    ("testkit", &["wire", "verify", "position", "session", "client", "streaming", "watchtower", "bps"]),
+    ("testkit", &["wire", "verify", "position", "session", "client", "topics", "streaming", "watchtower", "bps"]),
     ("workspace-hack", &[]),
     ("xtask", &[]),
     ("codegen", &[]),
-    ("compile-fail", &["wire", "verify", "position", "session", "streaming"]),
+    ("compile-fail", &["wire", "verify", "position", "session", "topics", "streaming"]),
     (
         "tests-wasm",
         &[
@@ -66,6 +70,7 @@ const MAY_NAME: [(&str, &[&str]); 36] = [
             "position",
             "session",
             "client",
+            "topics",
             "web",
             "streaming",
             "watchtower",
@@ -137,7 +142,7 @@ mod tests {
 
     #[test]
     fn the_provider_shares_no_machine_with_the_client() {
-        for machine in ["remuda-session", "remuda-position", "remuda-client"] {
+        for machine in ["remuda-session", "remuda-position", "remuda-client", "remuda-topics"] {
             assert_eq!(violations_of(&package("remuda-dev-provider", machine, false)).len(), 1);
             assert_eq!(violations_of(&package("remuda-dev-provider", machine, true)).len(), 1);
         }

@@ -20,12 +20,13 @@ use crate::workspace::Workspace;
 use crate::{codegen, lints, native, pages, process, rust_example, validation, version, wasm};
 
 /// Crates that must run anywhere: no import, no clock, no randomness.
-const PURE: [&str; 8] = [
+const PURE: [&str; 9] = [
     "remuda-wire",
     "remuda-verify",
     "remuda-position",
     "remuda-session",
     "remuda-client",
+    "remuda-topics",
     "remuda-streaming",
     "remuda-watchtower",
     "remuda-bps",

@@ -12,10 +12,10 @@ use std::rc::Rc;
 
 use futures_util::future::{FutureExt, LocalBoxFuture};
 use futures_util::stream::{unfold, LocalBoxStream, StreamExt};
-use remuda_client::receiver::{CallFailure, StreamEnd};
 use remuda_streaming::bound::MAX_MESSAGE_BYTES;
 use remuda_streaming::method::Method;
 use remuda_streaming::{Bytes, GrpcCode, GrpcStatus, StreamRefused};
+use remuda_topics::receiver::{CallFailure, StreamEnd};
 use remuda_web::clock::{now_ms, sleep_until};
 use remuda_web::dial::{Endpoint, PlainLoopback, Transport};
 use remuda_web::network::Pause;
