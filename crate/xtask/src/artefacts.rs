@@ -100,8 +100,8 @@ pub fn test_app_packages(workspace: &Workspace, setup: &Setup, build: Build) -> 
 
 /// Names the sources of the release builds in `pkg/generated`.
 fn release_stamp(workspace: &Workspace) -> Result<Stamp> {
-    let sources =
-        ["Cargo.lock", "Cargo.toml", "crate", "crate/xtask/src/glue.rs"].iter().map(|path| workspace.root.join(path));
+    let sources = ["Cargo.lock", "Cargo.toml", "crate", "crate/xtask/src/glue.rs", "crate/xtask/src/wasm.rs"];
+    let sources = sources.iter().map(|path| workspace.root.join(path));
     let inputs = sources.map(|path| stamp::fingerprint_tree(&path, &["tests", "xtask"])).collect::<Result<Vec<_>>>()?;
     Ok(Stamp::new(generated(workspace).join(".stamp"), &inputs))
 }

@@ -6,13 +6,23 @@ use std::process::Command;
 use anyhow::{Context, Result};
 
 use crate::artifact::{self, Artifact};
-use crate::lints;
-use crate::setup::Setup;
+use crate::setup::{Setup, WasmToolchain};
 use crate::step::timed;
 use crate::workspace::Workspace;
+use crate::{lints, process};
 
 /// Selecting this crate lets separate builds share their macros and `js-sys`.
 pub const WORKSPACE_HACK: &str = "remuda-workspace-hack";
+
+/// LLVM counts a module's bytes, but a page downloads it compressed. These options avoid code that compresses badly.
+const COMPRESSIBLE: [(&str, &str); 3] = [
+    // Inlining merges stack frames, and the offsets in a large frame seldom repeat.
+    ("inline-max-stacksize", "16"),
+    // A digest is copied by one instruction, instead of four loads and four stores.
+    ("max-store-memcpy", "2"),
+    // An address that is computed before a loop needs a local of its own.
+    ("disable-machine-licm", "true"),
+];
 
 /// How wasm is compiled and post-processed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -64,11 +74,22 @@ pub fn command(
     cargo.arg("--lib").args(targets).args(build.arguments());
     cargo.args(packages.iter().flat_map(|package| ["-p", package.as_ref()])).args(["-p", WORKSPACE_HACK]);
     cargo.args((build != Build::Small).then(|| format!("--features={WORKSPACE_HACK}/std")));
+    if build == Build::Release {
+        cargo.arg(compressible(&toolchain)?);
+    }
     // Another compiler than the native one has other lints.
     if build == Build::Dev && toolchain.is_active() {
         lints::enable(&mut cargo);
     }
     Ok(cargo)
+}
+
+/// Cargo's argument for the options of [`COMPRESSIBLE`] that this compiler has. They differ between versions of LLVM.
+fn compressible(toolchain: &WasmToolchain) -> Result<String> {
+    let help = process::output(toolchain.rustc().arg("-Cllvm-args=--help-list-hidden"))?;
+    let known = COMPRESSIBLE.iter().filter(|(name, _)| help.split([' ', '=']).any(|word| word == format!("--{name}")));
+    let flags: Vec<_> = known.map(|(name, value)| format!("-Cllvm-args=-{name}={value}")).collect();
+    Ok(format!("--config=target.wasm32-unknown-unknown.rustflags={flags:?}"))
 }
 
 /// Runs [`command`].
