@@ -1,8 +1,11 @@
 // @ts-check
 // Bundles the client for Node, whose loader spends about a millisecond on each module.
 //
-// The client's thread becomes one file. In the application's thread, a module that another entry point imports stays
-// a file of its own, so that all entry points share its classes and its state.
+// The client's thread becomes one CommonJS file. An `import` of `ws` would make Node scan its source for exports,
+// which costs about as much as a short script's requests and cryptography.
+//
+// In the application's thread, a module that another entry point imports stays a file of its own, so that all entry
+// points share its classes and its state.
 import { readdirSync, readFileSync } from "node:fs";
 import { basename, dirname, isAbsolute, join, resolve } from "node:path";
 import { rolldown } from "rolldown";
@@ -38,14 +41,19 @@ function sharedModules(entries, isEnd) {
   return shared;
 }
 
-/** Replaces a module by its bundle. Packages stay outside. @type {(input: string, isShared: (path: string) => boolean) => Promise<void>} */
-async function bundleInPlace(input, isShared) {
+/**
+ * Writes a module's bundle beside it. An ES module replaces its source. Packages stay outside.
+ *
+ * @type {(input: string, format: "esm" | "cjs", isShared: (path: string) => boolean) => Promise<void>}
+ */
+async function bundle(input, format, isShared) {
   const external = (/** @type {string} */ name, /** @type {string | undefined} */ importer) =>
     importer !== undefined && (name.startsWith(".") ? isShared(resolve(dirname(importer), name)) : !isAbsolute(name));
   const build = await rolldown({ input, platform: "node", logLevel: "warn", external });
   const name = basename(input, ".js");
-  const files = { dir: dirname(input), entryFileNames: `${name}.js`, chunkFileNames: `${name}.[name].js` };
-  await build.write({ ...files, format: "esm", comments: false, sourcemap: true });
+  const extension = format === "cjs" ? "cjs" : "js";
+  const files = { entryFileNames: `${name}.${extension}`, chunkFileNames: `${name}.[name].${extension}` };
+  await build.write({ ...files, dir: dirname(input), format, strict: true, comments: false, sourcemap: true });
 }
 
 /** @type {(root: string) => Promise<void>} */
@@ -55,6 +63,6 @@ export async function bundleNodeClient(root) {
   // Generated modules import nothing of the package. The demo's first build has only some of them.
   const isGenerated = (/** @type {string} */ path) => path.startsWith(join(root, "generated"));
   const shared = sharedModules(nodeEntries(root), (path) => clients.includes(path) || isGenerated(path));
-  await bundleInPlace(client, (path) => shared.has(path) || isGenerated(path));
-  await bundleInPlace(join(root, "dist", THREAD), () => false);
+  await bundle(client, "esm", (path) => shared.has(path) || isGenerated(path));
+  await bundle(join(root, "dist", THREAD), "cjs", () => false);
 }

@@ -29,7 +29,9 @@ function modulesOf(file: string): string[] {
 
 test("a client loads few files, and its thread one", () => {
   expect(loadedFiles(["dist/node.js"], STATIC_IMPORT).length).toBeLessThanOrEqual(120);
-  expect(loadedFiles(["dist/client/node-thread.js"], ANY_IMPORT)).toHaveLength(1);
+  const thread = readFileSync(resolve(ROOT, "dist/client/node-thread.cjs"), "utf8");
+  const packages = thread.match(/(?<=\b(?:require|import)\(")(?!node:)[^"]+/g);
+  expect(packages).toEqual(["ws"]);
 });
 
 test("the entry points of Node share one instance of each module", () => {

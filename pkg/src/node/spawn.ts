@@ -56,7 +56,7 @@ export class ClientThread {
 
   #start(): Promise<Worker> {
     const starting = this.#stopped.then(async () => {
-      const path = installedPath("dist/client/node-thread.js");
+      const path = installedPath("dist/client/node-thread.cjs");
       const source = path ?? (await import("../../generated/inline/node.js")).THREAD;
       const started = new Worker(source, { ...networkSettings(), eval: !path, workerData: this.location });
       started.on("error", (error) => this.#fail(starting, error));

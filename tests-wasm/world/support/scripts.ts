@@ -2,7 +2,7 @@
  * The built package as functions of a global scope. Each call makes new instances of all modules, as a new page does.
  * All realms share JavaScript's built-in classes, so tests can pass values in and out.
  */
-import { readFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { join, relative, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { compileFunction } from "node:vm";
@@ -145,9 +145,12 @@ export const SCRIPTS = {
   indexedDB: await script<typeof import("fake-indexeddb")>("indexeddb", "browser", 'export * from "fake-indexeddb";'),
 };
 
+/** In a release up to 0.8.0, the thread is an ES module. */
+const THREAD = `dist/client/node-thread.${existsSync(join(PACKAGE, "dist/client/node-thread.cjs")) ? "cjs" : "js"}`;
+
 const WORKERS: Record<string, Script> = {
   "dist/worker.js": await script("worker", "browser", file("dist/worker.js")),
-  "dist/client/node-thread.js": await script("thread", "node", file("dist/client/node-thread.js")),
+  [THREAD]: await script("thread", "node", `require(${JSON.stringify(join(PACKAGE, THREAD))});`),
 };
 
 /** The script of a worker, by its URL or path. */
