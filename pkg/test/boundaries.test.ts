@@ -43,6 +43,26 @@ const RULES = [
     allowed: /^(cbqs\/(remuda|requests|subscription)|streaming\/mls\/client)\.ts/,
   },
   {
+    rule: "only `unsent/` looks for unsent edits in localStorage",
+    pattern: /\/(rescued-edits|document-rows)\.js"/,
+    example: 'import { rescued } from "../documents/rescued-edits.js";',
+    // The safety net writes them. A sign-out deletes them without a list.
+    allowed: /^(unsent\/|documents\/(rescue|table)|yjs\/safety-net|runtime\/sign-out\/)/,
+  },
+  {
+    rule: "only `unsent/` looks for held rows",
+    pattern: /(read|lanesWith|keys|values)\([^)]*"disputed"|kind [!=]== "disputed"/,
+    example: 'await store.read(lane, "disputed")',
+    // An unconfirmed page shows its own.
+    allowed: /^(unsent\/|documents\/row-store)/,
+  },
+  {
+    rule: "the flags of a stored edit are read as its `origin`",
+    pattern: /\b(isPainted|isCarried)\b/,
+    example: "rows.filter((row) => !row.isPainted)",
+    allowed: /^documents\/row-store/,
+  },
+  {
     rule: "no feature halts a client, or changes its grant",
     pattern: /(remuda|client)\??\.(halt|shareAccess|suspend|resume)\(|session\.(grant|facts) = /,
     example: "await this.remuda.halt(error);",

@@ -29,7 +29,9 @@ export async function follow(remuda: Remuda, given: AccessAnswer, settler: Settl
       ? verified.map((old) => ({
           streamId: old.streamId,
           redirection: old.redirection,
+          isDrained: old.isDrained,
           open: () => settler.settling.openOffline(old),
+          successorOf: async (lane) => (isName(lane) ? lane : successorLane(remuda, old, answer, lane)),
         }))
       : [],
     predecessors: [...predecessors, ...verified].map(({ streamId }) => streamId),

@@ -33,9 +33,6 @@ export interface ListedPage {
   row: HeldPage;
 }
 
-/** Starts the name that stands for all unconfirmed pages of release 0.4.0 on one stream. */
-export const RELEASE_4 = "0.4.0 ";
-
 export const pageLock = (page: string): string => `remuda/held/${page}`;
 
 /** The changes of such a page may be another user's. They are neither shown nor sent until the user claims them. */

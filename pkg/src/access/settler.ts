@@ -3,16 +3,18 @@
  * A fresh answer gives a page its verdict. Every later step can be repeated, so tabs need no lock that a frozen one could keep.
  */
 
-import type { HeldAction, HeldEntry, SearchResult } from "../cbqs/held.js";
+import type { HeldAction, HeldEntry } from "../cbqs/held.js";
 import type { Remuda } from "../cbqs/remuda.js";
 import type { Changes } from "../cbqs/session.js";
 import { limited } from "../common/scheduling.js";
 import { disputedError } from "../documents/error.js";
+import { heldEntries } from "../unsent/appends.js";
+import { editedLanes } from "../unsent/edits.js";
+import { countWork, type ListedWork, listWork, settleWork } from "../unsent/index.js";
+import type { Moved } from "../unsent/work.js";
 import type { AccessCache } from "./cache.js";
 import { isAuthor } from "./disputes.js";
-import { decideAppends, findCopies, heldEntries, type MovedEntries } from "./held-appends.js";
 import { type HeldPage, isSetAside, type ListedPage } from "./held-pages.js";
-import { HeldRows } from "./held-rows.js";
 import type { AccessAnswer, AccessOptions } from "./types.js";
 
 export interface Settling {
@@ -26,13 +28,17 @@ export interface Settling {
 }
 
 /** The part of a client on a successor stream. */
-export interface Succession extends MovedEntries {
-  /** Moves the edits and files of earlier streams. */
-  carryRows(): Promise<void>;
+export interface Succession extends Moved {
+  /** Looks for the copies of the uncertain ones, and settles again when a search has ended. */
+  startSearches(entries: HeldEntry[]): void;
+  /** Gives the work of earlier streams the lanes of this one. */
+  renameLanes(work: ListedWork[]): Promise<unknown>;
+  /** Moves the work of earlier streams that is no longer held. */
+  carryReleased(): Promise<void>;
 }
 
 interface Question {
-  /** The pages that have changes. */
+  /** The pages that hold work. That may be only a copy of edits which need no question. */
   pages: ListedPage[];
   documents: Set<string>;
   changes: Changes | undefined;
@@ -42,10 +48,6 @@ export class Settler {
   succession: Succession | undefined;
   /** The answers for the endpoint's earlier streams. */
   formers: AccessAnswer[] = [];
-  /** The results of the searches for uncertain entries. */
-  readonly #found = new Map<bigint, SearchResult["found"]>();
-  /** The lanes whose search is running. */
-  readonly #searchedLanes = new Set<string>();
   /** The pages whose author a fresh answer has left unknown. */
   readonly #disputed = new Set<string>();
   /** Open pages whose changes so far are the user's. That is not stored, because another user may make the next ones. */
@@ -85,7 +87,7 @@ export class Settler {
     const isOwn = question.changes && (await remuda.session.askUser?.(question.changes));
     const isDecided = typeof isOwn === "boolean";
     for (const listed of doubted) {
-      const isAsked = question.pages.includes(listed);
+      const isAsked = question.changes && question.pages.includes(listed);
       const isEmpty = !isAsked && mayAsk(listed) && !listed.isOpen && this.#isOfEndpoint(listed);
       if (isAsked && isOwn === true) await this.#release(listed);
       else if ((isAsked && isDecided) || isEmpty) await this.setVerdict(listed, "discard");
@@ -95,7 +97,7 @@ export class Settler {
       for (const lane of question.documents) remuda.session.disputedLanes.add(lane);
       report(disputedError());
     }
-    return isOwn === true ? [] : question.pages.map(({ page }) => page);
+    return isOwn === true || !question.changes ? [] : question.pages.map(({ page }) => page);
   }
 
   setVerdict({ page, url, row }: ListedPage, verdict: "release" | "discard"): Promise<void> {
@@ -104,25 +106,20 @@ export class Settler {
 
   /** What the user would be asked about these pages. */
   async question(all: ListedPage[]): Promise<Question> {
-    const pages: ListedPage[] = [];
-    const documents = new Set<string>();
-    let appends = 0;
+    const stored: ListedWork[] = [];
+    const held: ListedWork[] = [];
     await this.#forEachStream(all, async (client, ofStream) => {
-      const entries = await heldEntries(client);
-      for (const listed of ofStream) {
-        const rows = new HeldRows(client, listed.page);
-        const edits = await rows.edits();
-        // A document copies its offline edits to the outbox. A queued file counts as an append.
-        const own = entries.filter(({ hold, lane }) => hold.page === listed.page && !edits.has(lane));
-        const count = own.length + (await rows.files()).length;
-        if (count + edits.size > 0) pages.push(listed);
-        for (const lane of edits.keys()) documents.add(lane);
-        appends += count;
-      }
+      const work = await listWork(client, true);
+      stored.push(...work);
+      held.push(...work.filter((item) => ofStream.some(({ page }) => item.page === page)));
     });
+    await this.succession?.renameLanes(stored);
+    const pages = all.filter(({ page }) => held.some((item) => item.page === page));
+    const { appends, documents, files } = countWork(held, stored);
     const sinceMs = Math.min(...pages.map(({ row }) => row.sinceMs));
-    const changes = pages.length > 0 ? { sinceMs, appends, documents: documents.size } : undefined;
-    return { pages, documents, changes };
+    // A queued file counts as an append.
+    const changes = appends + documents + files > 0 ? { sinceMs, appends: appends + files, documents } : undefined;
+    return { pages, documents: editedLanes(held), changes };
   }
 
   /** Carries out the stored verdicts, and releases the entries that need none. `hasAllKeys` follows a fresh answer. */
@@ -158,48 +155,22 @@ export class Settler {
       const row = pages.find((it) => it.page === page)?.row;
       return row?.verdict ?? (this.#disputed.has(page) || (row && isSetAside(row)) ? "set-aside" : "keep");
     };
-    let hasSettledRows = false;
-    await this.#forEachStream(pages, async (client, ofStream) => {
-      for (const { page, row } of ofStream.filter((it) => it.row.verdict)) {
-        const isOwn = row.verdict === "release";
-        const hasRows = await new HeldRows(client, page).settle(isOwn);
-        hasSettledRows ||= hasRows && isOwn;
-      }
-      // Without the owner's signature, an earlier stream keeps its outbox.
-      if (client !== remuda) await decideAppends(client, { actionOf });
-    });
-    if (hasSettledRows) await this.#announceSettled();
-    const held = await decideAppends(remuda, { actionOf, hasAllKeys, found: this.#found, moved: succession });
-    this.#startSearches(held);
+    const namesOf = (some: ListedPage[]): string[] => some.map(({ page }) => page);
+    const own = pages.filter(({ row }) => row.streamId === remuda.session.streamId);
+    const earlier = pages.filter((listed) => !own.includes(listed));
+    const isReleased = ({ row }: ListedPage): boolean => row.verdict === "release";
+    try {
+      await this.#forEachStream(earlier, (client, some) => settleWork(client, { pages: namesOf(some), actionOf }));
+      // The next start tries again, so a failure must not hold back the work of this stream.
+      if (earlier.some(isReleased)) await succession?.carryReleased().catch(this.settling.report);
+      await settleWork(remuda, { pages: namesOf(own), actionOf, hasAllKeys, moved: succession });
+    } finally {
+      if (pages.some(isReleased)) remuda.dispatchEvent(new Event("settled"));
+    }
+    const held = await heldEntries(remuda);
+    succession?.startSearches(held);
     await this.#deleteSettled(pages, held);
     await this.#adoptPages(held.filter(({ hold }) => hold.page && pages.every(({ page }) => page !== hold.page)));
-  }
-
-  /** The next attempt finds no held rows, so a failure in an earlier stream must not hold back those of this one. */
-  async #announceSettled(): Promise<void> {
-    try {
-      await this.succession?.carryRows();
-    } finally {
-      this.settling.remuda.dispatchEvent(new Event("settled"));
-    }
-  }
-
-  #startSearches(held: HeldEntry[]): void {
-    const { answer, options, report } = this.settling;
-    if (options.offline) return;
-    for (const { entry, hold, lane } of held) {
-      const isUncertain = hold.reason === "uncertain" && hold.streamId === answer.streamId && !this.#found.has(entry);
-      if (isUncertain && !this.#searchedLanes.has(lane)) this.#search(lane).catch(report);
-    }
-  }
-
-  async #search(lane: string): Promise<void> {
-    const { remuda, answer } = this.settling;
-    this.#searchedLanes.add(lane);
-    const searching = findCopies(remuda, lane, answer, this.formers.at(-1));
-    const results = await searching.finally(() => this.#searchedLanes.delete(lane));
-    for (const { entry, found } of results) this.#found.set(entry, found);
-    await this.apply();
   }
 
   async #deleteSettled(pages: ListedPage[], held: HeldEntry[]): Promise<void> {
@@ -234,7 +205,7 @@ export class Settler {
     await cache.pages.put(page, row, url);
   }
 
-  /** Runs `task` with a client of each stream, oldest first, once all edits of its pages are in rows. */
+  /** Runs `task` with a client of each stream that has pages, oldest first. */
   async #forEachStream(all: ListedPage[], task: (client: Remuda, pages: ListedPage[]) => Promise<void>): Promise<void> {
     const { remuda, answer, openOffline } = this.settling;
     for (const stream of [...this.formers, answer]) {
@@ -242,7 +213,6 @@ export class Settler {
       if (pages.length === 0) continue;
       const client = stream === answer ? remuda : await openOffline(stream);
       try {
-        for (const { page } of pages) await new HeldRows(client, page).recoverUnloaded();
         await task(client, pages);
       } finally {
         if (client !== remuda) await client.close();

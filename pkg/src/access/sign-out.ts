@@ -11,9 +11,9 @@ import { Sessions } from "../runtime/sign-out/sessions.js";
 import { findTarget, keyNameOf, namesOf, planSignOut, type Request, type Target } from "../runtime/sign-out/target.js";
 import { forgetPeople, peopleOfTab } from "../runtime/source-user.js";
 import { type Spawn, Supervisor } from "../runtime/supervisor.js";
+import { countOfUser, type UnsentCounts } from "../unsent/index.js";
 import { forgetPageUser, pageSession, pageUser } from "./page-user.js";
 import { type StartGuard, starts, subjects } from "./start-guard.js";
-import { countWork, type UnsentCounts } from "./unsent-count.js";
 
 /** How long a user without unsent work waits for the endpoint to name them. */
 const ANSWER_MS = 3_000;
@@ -115,7 +115,12 @@ async function resolveDoubts(asked: Request, call: CallOnRows, profile: Profile)
 async function count(request: Request, { store, ...target }: Target, call: CallOnRows): Promise<UnsentCounts> {
   const plans = await planSignOut(request, { store, ...target });
   const names = await Promise.all(plans.map((plan) => namesOf(plan, store.profile)));
-  return countWork({ store, typists: target.typists, names: names.flat() }, (name) => call("unsentLanes", name));
+  const outboxLanes = async (): Promise<string[]> => {
+    const lanes: string[][] = [];
+    for (const name of names.flat()) lanes.push(await call("unsentLanes", name));
+    return lanes.flat();
+  };
+  return countOfUser({ store, typists: target.typists, outboxLanes });
 }
 
 /** The page remembers its user while another one is the device's last, so that a second call does not take that one. */

@@ -1,15 +1,25 @@
 /** Brings the unsent work of earlier streams to the one that verifiably succeeds them. */
 
-import type { FormerStream, HeldEntry } from "../cbqs/held.js";
+import type { FormerStream, HeldEntry, SearchResult } from "../cbqs/held.js";
 import type { Port } from "../cbqs/port.js";
-import type { Remuda } from "../cbqs/remuda.js";
 import { RemudaError } from "../common/error.js";
+import { RowStore } from "../documents/row-store.js";
+import {
+  carryDocument,
+  carryDocuments,
+  carryWork,
+  type DocumentMove,
+  inCurrentLanes,
+  type Move,
+  type NewLane,
+  streamsWithFiles,
+} from "../unsent/carry.js";
+import type { ListedWork } from "../unsent/index.js";
 import { AccessCache, oldestFirst } from "./cache.js";
-import { StoredDocuments } from "./carry-documents.js";
-import { carryFiles, streamsWithFiles } from "./carry-files.js";
 import { carrySent } from "./carry-sent.js";
-import { appendedLanes, formerStream, type LaneOf, successorLane, successorNonce } from "./former-stream.js";
-import { derivedNonce, laneId } from "./lineage.js";
+import { findCopies } from "./find-copies.js";
+import { appendedLanes, formerStream, successorLane, successorNonce } from "./former-stream.js";
+import { DERIVED, derivedNonce, laneId } from "./lineage.js";
 import type { Moves } from "./place-map.js";
 import type { Settler, Settling, Succession } from "./settler.js";
 import type { AccessAnswer, FormerAnswer } from "./types.js";
@@ -22,6 +32,9 @@ export interface Earlier {
 }
 
 export class Successor implements Succession {
+  readonly found = new Map<bigint, SearchResult["found"]>();
+  /** The lanes whose search is running. */
+  readonly #searchedLanes = new Set<string>();
   readonly #settling: Settling;
   readonly #verified: FormerAnswer[];
 
@@ -37,7 +50,7 @@ export class Successor implements Succession {
   /** Data that cannot be moved is reported and stays. The next start tries again. */
   async takeOver(): Promise<void> {
     const { remuda, answer, cache, report } = this.#settling;
-    for (const old of this.#verified) await this.#carryDocuments(old).catch(report);
+    for (const old of this.#verified) await carryDocuments(this.#documentMove(old)).catch(report);
     const port: Port<"reopenOutbox"> = remuda.port;
     // Another tab may have followed this stream to its successor since this one read the cached answer.
     if (!(await cache.hasLeft(answer.streamId))) await port.call("reopenOutbox", []);
@@ -50,24 +63,24 @@ export class Successor implements Succession {
     }
   }
 
-  async carryRows(): Promise<void> {
-    for (const old of this.#verified) {
-      await this.#carryDocuments(old);
-      await this.#withClient(old, (source, laneOf) => carryFiles(source, this.#settling.remuda, laneOf));
-    }
+  renameLanes(work: ListedWork[]): Promise<unknown> {
+    return inCurrentLanes(this.#settling.remuda, work);
+  }
+
+  async carryReleased(): Promise<void> {
+    for (const old of [...this.#verified].reverse()) await this.#withMove(old, carryWork);
   }
 
   /** Carries the edits that a tab on an earlier stream has stored since this client started. */
   async carryEdits(): Promise<void> {
-    for (const old of this.#verified) await this.#carryDocuments(old, "editedLanes");
+    for (const old of this.#verified) await carryDocuments(this.#documentMove(old), true);
   }
 
   /** Carries a document whose new lane only its name can give. */
   async carryNamed(nonce: string, derived: string): Promise<void> {
-    const { remuda, report } = this.#settling;
     for (const old of this.#verified) {
       const lane = laneId(old.streamId, derivedNonce(old.redirection?.predecessors ?? [], nonce));
-      await new StoredDocuments(remuda, old).carry(lane, derived).catch(report);
+      await carryDocument(this.#documentMove(old), lane, this.#newLane(derived)).catch(this.#settling.report);
     }
   }
 
@@ -82,6 +95,23 @@ export class Successor implements Succession {
     return formers;
   }
 
+  startSearches(entries: HeldEntry[]): void {
+    const { answer, report } = this.#settling;
+    for (const { entry, hold, lane } of entries) {
+      const isUncertain = hold.reason === "uncertain" && hold.streamId === answer.streamId && !this.found.has(entry);
+      if (isUncertain && !this.#searchedLanes.has(lane)) this.#search(lane).catch(report);
+    }
+  }
+
+  async #search(lane: string): Promise<void> {
+    const { remuda, answer } = this.#settling;
+    this.#searchedLanes.add(lane);
+    const searching = findCopies(remuda, lane, answer, this.earlier.at(-1)?.old);
+    const results = await searching.finally(() => this.#searchedLanes.delete(lane));
+    for (const { entry, found } of results) this.found.set(entry, found);
+    await this.settler.apply();
+  }
+
   /** A client of another endpoint may have verified the succession, and taken the outbox over. */
   async #formerAnswer(streamId: string): Promise<AccessAnswer | undefined> {
     const isWanted = (old: AccessAnswer): boolean => old.streamId === streamId;
@@ -94,33 +124,37 @@ export class Successor implements Succession {
     return undefined;
   }
 
-  async #carryDocuments(old: AccessAnswer, which: "lanes" | "editedLanes" = "lanes"): Promise<void> {
+  #newLane(nonce: string): NewLane {
+    return { lane: laneId(this.#settling.answer.streamId, nonce), laneNonce: DERIVED + nonce };
+  }
+
+  #documentMove(old: AccessAnswer): DocumentMove {
     const { remuda, answer, report } = this.#settling;
-    const documents = new StoredDocuments(remuda, old);
-    for (const lane of await documents[which]()) {
+    const documents = RowStore.confirmed(
+      remuda,
+      `${old.context}:${old.streamId}`,
+      Boolean(old.dataKeys ?? old.keyGrant),
+    );
+    const newLane = async (lane: string): Promise<NewLane | undefined> => {
       const nonce = await successorNonce(remuda, old, answer, lane);
-      if (nonce) await documents.carry(lane, nonce).catch(report);
-    }
+      return nonce ? this.#newLane(nonce) : undefined;
+    };
+    return { remuda, documents, newLane, report };
   }
 
   /** Throws `client/stream-changed` while the old stream has unsent appends. */
   #drain({ old, moves }: Earlier): Promise<void> {
-    const { remuda, answer } = this.#settling;
-    const port: Port<"takeOverOutbox" | "countLeft"> = remuda.port;
-    return this.#withClient(old, async (source, laneOf) => {
-      const sourcePort: Port<"outboxAddress"> = source.port;
-      const outbox = await sourcePort.call("outboxAddress", []);
-      if (moves) {
-        const former = await formerStream(remuda, old, answer);
-        const moved = await port.call("takeOverOutbox", [outbox, former, old.movedAppends ?? []]);
-        // The tickets of a tab on the old stream can no longer end there.
-        if (moved > 0) announceHeld(remuda, old.streamId);
-        await carryFiles(source, remuda, laneOf);
-      }
+    const { remuda } = this.#settling;
+    const port: Port<"countLeft"> = remuda.port;
+    return this.#withMove(old, async (move) => {
+      const { source, laneOf } = move;
+      if (moves) await carryWork(move);
       if (moves && !old.isSentCarried) {
         await carrySent(source, remuda, laneOf, moves);
         await this.#note(old, { isSentCarried: true });
       }
+      const sourcePort: Port<"outboxAddress"> = source.port;
+      const outbox = await sourcePort.call("outboxAddress", []);
       const count = await port.call("countLeft", [outbox]);
       if (count > 0) throw RemudaError.client("client/stream-changed", `${count} appends were not moved`);
       const hasPages = (await this.settler.pages()).some(({ row }) => row.streamId === old.streamId);
@@ -136,11 +170,19 @@ export class Successor implements Succession {
     if (previous) await cache.put("previous", previous);
   }
 
-  async #withClient(old: AccessAnswer, task: (source: Remuda, laneOf: LaneOf) => Promise<void>): Promise<void> {
+  async #withMove(old: FormerAnswer, task: (move: Move) => Promise<void>): Promise<void> {
     const { remuda, answer, openOffline } = this.#settling;
     const source = await openOffline(old);
     try {
-      await task(source, await appendedLanes(source, (lane) => successorLane(remuda, old, answer, lane)));
+      await task({
+        ...this.#documentMove(old),
+        source,
+        former: () => formerStream(remuda, old, answer),
+        movedAppends: old.movedAppends ?? [],
+        laneOf: await appendedLanes(source, (lane) => successorLane(remuda, old, answer, lane)),
+        // The tickets of a tab on the old stream can no longer end there.
+        onAppendsMoved: () => announceHeld(remuda, old.streamId),
+      });
     } finally {
       await source.close();
     }

@@ -67,7 +67,15 @@ interface Extensions {
   /** Whether the access endpoint admits this tab now. It is asked when the leader's renewal fails. */
   canRenew?: () => Promise<boolean>;
   /** The replaced streams that this device has data of. */
-  formers?: readonly { streamId: string; redirection: unknown; open(): Promise<Remuda> }[];
+  formers?: readonly {
+    streamId: string;
+    redirection: unknown;
+    /** No page held work of it when this client started. */
+    isDrained: boolean | undefined;
+    open(): Promise<Remuda>;
+    /** The lane that has replaced one of its lanes, if that is known. */
+    successorOf(lane: string): Promise<string | undefined>;
+  }[];
   /** On a successor stream: takes over the edits that a tab on an earlier stream has stored. */
   carryEdits?: () => Promise<void>;
   /** Asks the owner to erase a stored file. */

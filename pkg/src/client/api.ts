@@ -17,7 +17,7 @@ import { requireBrowser } from "../runtime/supervisor.js";
 import { page } from "../documents/database.js";
 import { type CallOnRows, callInWorker, countUnsent, signOut } from "../access/sign-out.js";
 import { StartGuard } from "../access/start-guard.js";
-import type { UnsentCounts } from "../access/unsent-count.js";
+import type { UnsentCounts } from "../unsent/index.js";
 import type { RemovalMethods } from "../cbqs/removal.js";
 import { setPageUser } from "../access/page-user.js";
 import { isDurable } from "../keys/user-store.js";

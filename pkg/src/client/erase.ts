@@ -4,7 +4,6 @@
  */
 
 import { appendedLanes, successorLane } from "../access/former-stream.js";
-import { heldEntries } from "../access/held-appends.js";
 import type { AccessAnswer } from "../access/types.js";
 import { rightsOf } from "../cbqs/access.js";
 import { parseChange } from "../cbqs/change.js";
@@ -24,6 +23,7 @@ import { disputedError } from "../documents/error.js";
 import { deleteFile } from "../files/manage.js";
 import { findReferences } from "../files/references.js";
 import { erasureRequestsOf } from "../keys/user-store.js";
+import { heldEntries } from "../unsent/appends.js";
 
 export type { Erasure };
 

@@ -46,7 +46,7 @@ export type { StoragePath } from "../common/profile.js";
 export type { WasmSource } from "../common/wasm.js";
 export type { PruneOptions } from "../runtime/retention.js";
 export type { ReadMark, UnreadState } from "../access/read-marks.js";
-export type { UnsentCounts } from "../access/unsent-count.js";
+export type { UnsentCounts } from "../unsent/index.js";
 export { fetchUnread } from "../access/unread.js";
 export type { AccessAnswer, AccessOptions } from "../access/types.js";
 export type { ChainQuery, ChainReader } from "../cbqs/chain-reader.js";

@@ -1,63 +1,109 @@
 /** Deletes the documents, unsent appends and files that verified orders name. The worker erases stored records itself. */
-import { unsentAppends } from "../access/held-appends.js";
 import type { VerifiedOrder } from "../cbqs/erasure-types.js";
 import type { Remuda } from "../cbqs/remuda.js";
-import type { OutboxEntry } from "../cbqs/types.js";
+import { toHex } from "../common/arguments.js";
 import { Backoff } from "../common/backoff.js";
 import { limited } from "../common/scheduling.js";
-import { announceErased, documentsOf } from "../documents/erased.js";
+import { announceErased } from "../documents/erased.js";
 import { droppedChangesError } from "../documents/error.js";
-import { findRemains } from "../documents/forget.js";
+import { removeDocuments } from "../documents/forget.js";
+import { RowStore } from "../documents/row-store.js";
+import { fileError } from "../files/error.js";
 import { forgetFiles } from "../files/forget.js";
+import { appends } from "../unsent/appends.js";
+import { inCurrentLanes } from "../unsent/carry.js";
+import { editedLanes } from "../unsent/edits.js";
+import { discardWork, type ListedWork, listWork } from "../unsent/index.js";
 
 /** An order often arrives twice at once, in its lane and in the list. Its losses are then reported once. */
 const inTurn = limited(1);
 
 /** For orders that have come in their lanes. A reader meets those again at each start. */
 export async function takeOrders(remuda: Remuda, orders: VerifiedOrder[]): Promise<void> {
-  const marked = new Set(await documentsOf(remuda).lanesWith("erased"));
+  const marked = new Set(await RowStore.of(remuda).lanesWith("erased"));
   const news = orders.filter(({ lane, isWholeLane }) => !isWholeLane || !marked.has(lane));
   await forget(remuda, news);
 }
 
 /** It can be repeated after an interruption. Resolves to false if a document stays for its unsent edits. */
 export async function forget(remuda: Remuda, orders: VerifiedOrder[]): Promise<boolean> {
-  const { keepsUnsentEdits } = remuda.session;
   const ordered = new Set(orders.filter(({ isWholeLane }) => isWholeLane).map(({ lane }) => lane));
-  const kept = keepsUnsentEdits && ordered.size > 0 ? await editedAmong(remuda, ordered) : new Set();
-  const lanes = new Set([...ordered].filter((lane) => !kept.has(lane)));
   const hashes = new Set(orders.flatMap(({ files }) => files));
-  if (lanes.size > 0) await inTurn(() => forgetDocuments(remuda, lanes));
-  // After a restore, a cached file that the provider lacks may be the only copy. Moved files get orders of their own.
-  const fileLanes = keepsUnsentEdits ? new Set<string>() : lanes;
+  if (ordered.size + hashes.size === 0) return true;
+  const lanes = await inTurn(() => withWork(remuda, (work) => forgetWork(remuda, work, ordered, hashes)));
+  const fileLanes = fileLanesOf(remuda, lanes);
   if (fileLanes.size + hashes.size > 0) await forgetFiles(remuda, hashes, fileLanes);
   if (lanes.size > 0) await dismissAll(remuda, lanes);
-  return kept.size === 0;
+  return lanes.size === ordered.size;
 }
 
-async function editedAmong(remuda: Remuda, lanes: Set<string>): Promise<Set<string>> {
-  return (await findRemains(documentsOf(remuda), lanes)).editedLanes;
+/** After a restore, a file that the provider lacks may be the only copy. Moved files get orders of their own. */
+function fileLanesOf({ session }: Remuda, lanes: Set<string>): Set<string> {
+  return session.keepsUnsentEdits ? new Set() : lanes;
 }
 
-async function forgetDocuments(remuda: Remuda, lanes: Set<string>): Promise<void> {
-  const { editedLanes, remove } = await findRemains(documentsOf(remuda), lanes);
-  for (const { lane } of await unsentIn(remuda, lanes)) editedLanes.add(lane);
+/** By the client that has listed it. Held edits and files stay on an earlier stream until their verdict. */
+type TenantWork = Map<Remuda, ListedWork[]>;
+
+async function withWork<T>(remuda: Remuda, task: (work: TenantWork) => Promise<T>): Promise<T> {
+  const formers: Remuda[] = [];
+  try {
+    for (const { isDrained, open } of remuda.session.formers ?? []) if (!isDrained) formers.push(await open());
+    const tenant: TenantWork = new Map();
+    for (const client of [...formers, remuda]) {
+      const work = await listWork(client);
+      for (const item of work) if (item.kind === "file") item.lane = toHex(await client.lane(item.lane));
+      tenant.set(client, await inCurrentLanes(remuda, work));
+    }
+    return await task(tenant);
+  } finally {
+    await Promise.all(formers.map((client) => client.close()));
+  }
+}
+
+/** Reports the work that the orders name, and deletes it with its documents. Returns the lanes that do not stay. */
+async function forgetWork(
+  remuda: Remuda,
+  tenant: TenantWork,
+  ordered: Set<string>,
+  hashes: Set<string>,
+): Promise<Set<string>> {
+  const all = [...tenant.values()].flat();
+  const kept = editedLanes(remuda.session.keepsUnsentEdits ? all : []);
+  const lanes = new Set([...ordered].filter((lane) => !kept.has(lane)));
+  const fileLanes = fileLanesOf(remuda, lanes);
+  const isNamed = (item: ListedWork): boolean =>
+    item.kind === "file" ? hashes.has(item.reference.hash) || fileLanes.has(item.lane) : lanes.has(item.lane);
   // Nobody listens to a client that has ended, and its user may be signed out.
   if (remuda.ended) throw remuda.ended;
-  for (const lane of editedLanes) remuda.report(droppedChangesError(`in lane ${lane}`));
-  await remove();
-  announceErased(remuda, lanes);
+  reportLoss(remuda, all.filter(isNamed));
+  if (lanes.size > 0) {
+    await removeDocuments(RowStore.of(remuda), lanes);
+    announceErased(remuda, lanes);
+  }
+  // A dismissal waits for the leader, so it must not hold up the next order.
+  for (const [client, work] of tenant)
+    await discardWork(
+      client,
+      work.filter((item) => isNamed(item) && item.kind !== "append"),
+    );
+  return lanes;
+}
+
+function reportLoss(remuda: Remuda, work: ListedWork[]): void {
+  const changes = work.filter(({ kind, isBase }) => kind !== "file" && !isBase);
+  for (const lane of new Set(changes.map(({ lane }) => lane))) remuda.report(droppedChangesError(`in lane ${lane}`));
+  for (const { reference } of work.filter((item) => item.kind === "file")) {
+    const cause = `the owner has deleted the queued file ${reference.name ?? reference.hash}, or its document`;
+    remuda.report(fileError("client/file-not-found", cause));
+  }
 }
 
 /** An entry that is on its way can be dismissed only after the provider has refused it. */
 async function dismissAll(remuda: Remuda, lanes: Set<string>): Promise<void> {
-  const backoff = new Backoff({}, remuda);
-  for (let left = await unsentIn(remuda, lanes); left.length > 0; left = await unsentIn(remuda, lanes)) {
-    for (const { entry, state } of left) if (state === "queued" || state === "failed") await remuda.tryDismiss(entry);
-    await backoff.wait();
+  for (const backoff = new Backoff({}, remuda); ; await backoff.wait()) {
+    const left = (await inCurrentLanes(remuda, await appends.list(remuda))).filter(({ lane }) => lanes.has(lane));
+    if (left.length === 0) return;
+    await discardWork(remuda, left);
   }
-}
-
-async function unsentIn(remuda: Remuda, lanes: Set<string>): Promise<OutboxEntry[]> {
-  return (await unsentAppends(remuda)).filter(({ lane }) => lanes.has(lane));
 }

@@ -1,17 +1,15 @@
 /** Deletes what one user's device stores of a tenant that the owner has deleted. Other tenants stay. */
 import { type AccessCache, oldestFirst } from "../access/cache.js";
 import { refusedUser } from "../access/endpoint.js";
-import { heldEntries, unsentAppends } from "../access/held-appends.js";
 import type { Opener } from "../access/opener.js";
 import type { AccessAnswer } from "../access/types.js";
-import type { UnsentCounts } from "../access/unsent-count.js";
 import type { Port } from "../cbqs/port.js";
 import type { Remuda } from "../cbqs/remuda.js";
 import { RemudaError } from "../common/error.js";
-import { findRemains } from "../documents/forget.js";
+import { removeDocuments } from "../documents/forget.js";
 import { RowStore } from "../documents/row-store.js";
 import { forgetAllFiles } from "../files/forget.js";
-import { QueueStore } from "../files/queue-store.js";
+import { countWork, discardWork, type ListedWork, listWork } from "../unsent/index.js";
 
 /**
  * Unsent work outlasts the first `connect` that names it to its own user, so that this page can still export it.
@@ -31,9 +29,9 @@ export async function forgetTenant(
     current.redirection?.predecessors.some((it) => it.streamId === streamId) ?? false;
   const answers = [...previous.filter(isFormer), current];
 
-  const unsent: UnsentCounts = { appends: 0, documents: 0, files: 0 };
-  await withEach(opener, answers, (remuda) => addUnsent(remuda, unsent));
-  const counts = Object.entries(unsent).filter(([, count]) => count > 0);
+  const unsent: ListedWork[][] = [];
+  await withEach(opener, answers, async (remuda) => void unsent.push(await listWork(remuda)));
+  const counts = Object.entries(countWork(unsent.flat())).filter(([, count]) => count > 0);
   const work = counts.map(([kind, count]) => `${count} ${count === 1 ? kind.slice(0, -1) : kind}`).join(", ");
   const explain = (fate: string): RemudaError =>
     RemudaError.client("client/stream-deleted", `unsent work (${work}) ${fate}`, error.cause);
@@ -61,18 +59,14 @@ async function withEach(opener: Opener, all: AccessAnswer[], task: (remuda: Remu
   }
 }
 
-async function addUnsent(remuda: Remuda, counts: UnsentCounts): Promise<void> {
-  const { editedLanes } = await findRemains(RowStore.confirmed(remuda));
-  const entries = [...(await unsentAppends(remuda)), ...(await heldEntries(remuda))];
-  // A document copies its offline edits to the outbox.
-  counts.appends += new Set(entries.filter(({ lane }) => !editedLanes.has(lane)).map(({ entry }) => entry)).size;
-  counts.documents += editedLanes.size;
-  counts.files += (await new QueueStore(remuda).entries()).length;
-}
-
 async function removeAll(remuda: Remuda): Promise<void> {
   const port: Port<"removeStream"> = remuda.port;
-  await (await findRemains(RowStore.confirmed(remuda))).remove();
+  // The outbox is deleted with its stream, because an entry that has been sent cannot be dismissed.
+  await discardWork(
+    remuda,
+    (await listWork(remuda)).filter(({ kind }) => kind !== "append"),
+  );
+  await removeDocuments(RowStore.confirmed(remuda));
   await forgetAllFiles(remuda);
   await port.call("removeStream", []);
   await remuda.session.deleteTables();

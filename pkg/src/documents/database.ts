@@ -22,11 +22,6 @@ export function isSameUser(one: string, other: string): boolean {
   return one.startsWith(other.slice(0, other.lastIndexOf("]") + 1));
 }
 
-/** Whether a stored edit is the user's own, and not one that it builds on. */
-export function isOwnEdit({ isPainted, isCarried }: { isPainted?: boolean; isCarried?: boolean }): boolean {
-  return !isPainted && !isCarried;
-}
-
 export async function transact<T>(
   database: Database,
   mode: IDBTransactionMode,

@@ -1,17 +1,7 @@
 /** Tells the open documents of a user's tabs that the owner has deleted some, by a verified order. */
 import type { Remuda } from "../cbqs/remuda.js";
-import { RowStore } from "./row-store.js";
 
 const ERASED = "lanes-erased";
-
-const stores = new WeakMap<Remuda, RowStore>();
-
-/** The rows of a client's documents. With memory storage, only this object has them. */
-export function documentsOf(remuda: Remuda): RowStore {
-  const store = stores.get(remuda) ?? RowStore.of(remuda);
-  stores.set(remuda, store);
-  return store;
-}
 
 function openChannel({ identity, session }: Remuda): BroadcastChannel | null {
   return session.store.channel(`remuda/yjs/${identity}/${session.streamId}/erased`);

@@ -6,7 +6,7 @@ import type { Checkpoint, Claimed, PlaceKey } from "../cbqs/store/types.js";
 import { RemudaError } from "../common/error.js";
 import { deviceTransferKey } from "../keys/member-vault.js";
 import { unwrap, type Wrapped, wrap } from "../keys/wrapping.js";
-import { isOwnEdit, isSameUser } from "./database.js";
+import { isSameUser } from "./database.js";
 import type { ProofState } from "./proof-mark.js";
 import { type Change, documentTableOf, type RowKey, type Table } from "./table.js";
 
@@ -18,6 +18,15 @@ export interface Footprint {
 
 /** The footprint of each certificate's records, by its id, and when the last of them arrived. */
 export type Signers = Record<string, Footprint & { receivedAtMs: number }>;
+
+/**
+ * Where an edit comes from, unless the user has made it.
+ * - `painted`: another member's edit, on which an own edit may depend.
+ * - `carried`: content of an earlier stream, which may be another member's.
+ * - `lost`: content that was verified before the provider lost it.
+ * - `unaccepted`: content that is shown, and never sent. It may be lost too.
+ */
+export type Origin = "painted" | "carried" | "lost" | "unaccepted" | "unaccepted-lost";
 
 /** Rows never change. A tab deletes a row only together with writing one that includes it. */
 export interface Row {
@@ -31,16 +40,9 @@ export interface Row {
   /** The page that made a `disputed` edit. */
   page?: string;
   bytes: Uint8Array;
-  /** An edit of another member that an own edit may depend on. */
-  isPainted?: boolean;
-  /** Content that was verified before the provider lost it. */
-  isLost?: boolean;
-  /** Content that is shown, and never sent. */
-  isUnaccepted?: boolean | undefined;
+  origin?: Origin | undefined;
   /** Who signed the records in this row, on a stream with authors. */
   signers?: Signers | undefined;
-  /** Content of an earlier stream, which may be another member's. */
-  isCarried?: boolean;
   /** The Yjs id under which this device has made the edit. */
   client?: number | undefined;
   /** The `Y.Doc` had the earlier clocks of `client` before it got its provider. Another client or user may have sent those. */
@@ -59,12 +61,40 @@ export interface Row {
   claimed?: Claimed[];
 }
 
-interface StoredRow extends Omit<Row, "bytes"> {
+/** The stored form of an origin. */
+type Flags = Partial<Record<"isPainted" | "isCarried" | "isLost" | "isUnaccepted", boolean>>;
+
+export interface StoredRow extends Omit<Row, "bytes" | "origin">, Flags {
   version: 1;
   bytes: Uint8Array | Wrapped;
 }
 
+const FLAGS: Record<Origin, Flags> = {
+  painted: { isPainted: true },
+  carried: { isCarried: true },
+  lost: { isLost: true },
+  unaccepted: { isPainted: true, isUnaccepted: true },
+  "unaccepted-lost": { isPainted: true, isUnaccepted: true, isLost: true },
+};
+
+export function originOf({ isPainted, isCarried, isLost, isUnaccepted }: Flags): Origin | undefined {
+  if (isUnaccepted) return isLost ? "unaccepted-lost" : "unaccepted";
+  if (isPainted) return "painted";
+  if (isCarried) return "carried";
+  return isLost ? "lost" : undefined;
+}
+
+/** Whether an edit is unsent work. Lost content is, because this device may have its only copy. */
+export function isOwnEdit({ origin }: Pick<Row, "origin">): boolean {
+  return !origin || origin === "lost";
+}
+
+export function isUnaccepted({ origin }: Row): boolean {
+  return origin === "unaccepted" || origin === "unaccepted-lost";
+}
+
 let lastTime = 0;
+const documentStores = new WeakMap<Remuda, RowStore>();
 const cachedKeys = new WeakMap<object, { generation: number; key: Promise<CryptoKey> }>();
 
 /** Ids are unique across tabs and sort roughly by time. */
@@ -79,9 +109,6 @@ export function documentChannel({ identity, session }: Remuda, lane: string): Br
 }
 
 export class RowStore {
-  /** Whether each stored edit is one that the user has made, by its id. Rows never change. */
-  #isUnsent = new Map<string | undefined, boolean>();
-
   constructor(
     readonly table: Table,
     readonly owner: string,
@@ -94,12 +121,16 @@ export class RowStore {
     return this.mayHold ? this.remuda?.session.hold : undefined;
   }
 
-  /** The documents of a client. Its edits are held until the endpoint has confirmed its user. */
+  /** The documents of a client. Its edits are held until the endpoint has confirmed its user. With memory storage, only this object has them. */
   static of(remuda: Remuda): RowStore {
-    const store = RowStore.confirmed(remuda);
-    return remuda.session.store.isDurable
-      ? new RowStore(store.table, store.owner, store.isEncrypted, remuda, true)
-      : store;
+    const known = documentStores.get(remuda);
+    if (known) return known;
+    const rows = RowStore.confirmed(remuda);
+    const store = remuda.session.store.isDurable
+      ? new RowStore(rows.table, rows.owner, rows.isEncrypted, remuda, true)
+      : rows;
+    documentStores.set(remuda, store);
+    return store;
   }
 
   /** Rows of a client's user that are never held. `scope` is another stream, or a kind of data without one. */
@@ -147,6 +178,7 @@ export class RowStore {
     const [rows, key] = await Promise.all([this.table.values<StoredRow>(...prefixes), this.#key()]);
     const open = async ({ bytes, ...row }: StoredRow): Promise<Row> => ({
       ...row,
+      origin: originOf(row),
       bytes: "iv" in bytes ? await unwrap(key as CryptoKey, bytes, lane) : bytes,
     });
     return Promise.all(rows.map(open)).catch((thrown: unknown) => {
@@ -184,30 +216,13 @@ export class RowStore {
   async #write(lane: string, added: Row[], deleted: Row[]): Promise<void> {
     const rowKey = ({ kind, id }: Row): RowKey => [this.owner, kind, lane, id];
     const key = added.length > 0 && (await this.#key());
-    const put = async (row: Row): Promise<Change> => {
+    const put = async ({ origin, ...row }: Row): Promise<Change> => {
       const bytes = key ? await wrap(key, row.bytes, lane) : row.bytes;
-      return [rowKey(row), { ...row, version: 1, bytes } satisfies StoredRow];
+      return [rowKey(row), { ...row, ...(origin && FLAGS[origin]), version: 1, bytes } satisfies StoredRow];
     };
     const puts = await Promise.all(added.map(put));
     if (this.hasEnded) throw this.remuda?.ended ?? RemudaError.client("client/signed-out");
     await this.table.write([...deleted.map((row): Change => [rowKey(row), undefined]), ...puts]);
-  }
-
-  lanesWithEdits(): Promise<string[]> {
-    return this.lanesWith("edit");
-  }
-
-  /** The lanes with edits that the user has made, and those with held ones. */
-  async unsentLanes(): Promise<{ own: string[]; held: string[] }> {
-    const keys = (await Promise.all(["edit", "disputed"].map((kind) => this.table.keys([this.owner, kind])))).flat();
-    const known = this.#isUnsent;
-    const unknown = keys.filter(([, , , id]) => !known.has(id));
-    for (const row of unknown.length > 0 ? await this.table.values<StoredRow>(...unknown) : [])
-      known.set(row.id, isOwnEdit(row) && !row.isUnaccepted);
-    this.#isUnsent = new Map(keys.flatMap(([, , , id]) => (known.has(id) ? [[id, known.get(id) as boolean]] : [])));
-    const lanesOf = (wanted: Row["kind"]): string[] =>
-      keys.filter(([, kind, , id]) => kind === wanted && known.get(id)).map(([, , lane]) => lane as string);
-    return { own: lanesOf("edit"), held: lanesOf("disputed") };
   }
 
   async lanesWith(kind: Row["kind"]): Promise<string[]> {

@@ -1,31 +1,21 @@
-/** Deletes the cached and queued copies of files that the owner has erased. */
+/** Deletes the cached copies of files that the owner has erased. */
 import type { Remuda } from "../cbqs/remuda.js";
-import { toHex } from "../common/arguments.js";
+import { rowsOf } from "../unsent/files.js";
 import { cachedFiles, type Entry, remove } from "./cache.js";
-import { fileError, hasCode } from "./error.js";
-import { rowsOf } from "./local.js";
+import { hasCode } from "./error.js";
 import { listAll } from "./manage.js";
-import { QueueStore } from "./queue-store.js";
 import { Transfer } from "./transfer.js";
 
-/** Deletes the files with these hashes, and all files of these lanes. Each queued one is reported first. */
+/** Deletes the files with these hashes, and all files of these lanes. */
 export async function forgetFiles(remuda: Remuda, hashes: Set<string>, lanes: Set<string>): Promise<void> {
-  const [rows, queue] = [rowsOf(remuda), new QueueStore(remuda)];
-  for (const { reference, lane } of await queue.entries()) {
-    if (!hashes.has(reference.hash) && !lanes.has(toHex(await remuda.lane(lane)))) continue;
-    const cause = `the owner has deleted the queued file ${reference.name ?? reference.hash}, or its document`;
-    remuda.report(fileError("client/file-not-found", cause));
-    await queue.remove(reference.hash);
-  }
+  const rows = rowsOf(remuda);
   const named = (await cachedFiles(rows)).filter(({ hash }) => hashes.has(hash));
   await remove(rows, named);
   if (lanes.size > 0) await remove(rows, await unlessElsewhere(remuda, await cachedOfTenant(remuda), lanes));
 }
 
-/** Deletes the queued and cached files of the client's stream. */
+/** Deletes the files of the client's stream. */
 export async function forgetAllFiles(remuda: Remuda): Promise<void> {
-  const queue = new QueueStore(remuda);
-  for (const { reference } of await queue.entries()) await queue.remove(reference.hash);
   await remove(rowsOf(remuda), await cachedOfTenant(remuda));
 }
 

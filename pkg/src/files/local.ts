@@ -2,17 +2,9 @@
 
 import type { Remuda } from "../cbqs/remuda.js";
 import { describe } from "../common/common-error.js";
-import { RowStore } from "../documents/row-store.js";
+import type { RowStore } from "../documents/row-store.js";
+import { rowsOf } from "../unsent/files.js";
 import { fileError } from "./error.js";
-
-const stores = new WeakMap<Remuda, RowStore>();
-
-/** The rows belong to no stream, so they outlive a recovery as references do. */
-export function rowsOf(remuda: Remuda): RowStore {
-  const rows = stores.get(remuda) ?? RowStore.confirmed(remuda, "files");
-  stores.set(remuda, rows);
-  return rows;
-}
 
 /** One call's use of the local store. The call must not fail with it, so its first failure is reported and ends its use. */
 export class LocalStore {

@@ -1,11 +1,11 @@
 /** Listing and deleting files. Neither needs a file's key. */
 import type { Remuda } from "../cbqs/remuda.js";
 import { toHex, toOptions } from "../common/arguments.js";
+import { removeFile } from "../unsent/files.js";
 import { uncache } from "./cache.js";
 import { fileError } from "./error.js";
 import { MAX_FILE_BYTES, toHash } from "./format.js";
 import { LocalStore } from "./local.js";
-import { QueueStore } from "./queue-store.js";
 import { type FileRequestOptions, Transfer } from "./transfer.js";
 
 /** A complete file, by the provider's unsigned word. */
@@ -46,8 +46,8 @@ export async function deleteFile(
 ): Promise<void> {
   const transfer = new Transfer(remuda, options);
   const hash = toHash(toOptions(reference, "reference").hash, "reference.hash");
-  const [local, queue] = [new LocalStore(remuda), new QueueStore(remuda)];
-  await local.use(() => queue.remove(hash));
+  const local = new LocalStore(remuda);
+  await local.use(() => removeFile(remuda, hash));
   const { eraseFile } = remuda.session;
   const erasure = eraseFile && (await transfer.askOwner(() => eraseFile(hash)));
   if (erasure === "denied")

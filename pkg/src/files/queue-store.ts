@@ -1,29 +1,23 @@
-/**
- * The stored form of queued files. An entry is an `edit` row under its stream's id, and holds the file's key.
- * An unconfirmed page writes a `disputed` row instead, which `access/held-rows.ts` settles with the page's other changes.
- * A `discarded` row names a file whose deletion the provider has not heard of yet.
- */
+/** Writes and reads a user's queued files. `unsent/files.ts` describes their rows. */
 import type { Remuda } from "../cbqs/remuda.js";
 import { whileHeld } from "../cbqs/session.js";
-import { jsonObject } from "../common/http.js";
 import { type Row, type RowStore, rowId } from "../documents/row-store.js";
 import type { Change, RowKey } from "../documents/table.js";
-import { type Locks, lockName } from "../runtime/locks.js";
+import type { Locks } from "../runtime/locks.js";
+import { announceQueue, entryKeys, PARTS, QUEUE_CHANGE, queueName, removeFile, rowsOf } from "../unsent/files.js";
 import { batchesOf } from "./batches.js";
 import type { Part } from "./cache.js";
 import type { FileReference } from "./format.js";
-import { rowsOf } from "./local.js";
 import type { Prepared } from "./prepare.js";
 
-const PARTS = "queued";
+/** Such a row names a file whose deletion the provider has not heard of yet. */
 const DISCARDED = "discarded";
-const CHANGE = "file-queue";
 
+/** The content of an entry's row. */
 export interface Entry {
   reference: FileReference;
   /** A name or an id, as the application gave it. */
   lane: string;
-  row: Row;
 }
 
 export interface Discarded {
@@ -42,14 +36,7 @@ export class QueueStore {
 
   constructor(private readonly remuda: Remuda) {
     this.#rows = rowsOf(remuda);
-    this.#name = lockName(CHANGE, remuda.session.store.id);
-  }
-
-  /** The entries of this stream, oldest first. */
-  async entries(): Promise<Entry[]> {
-    const rows = await this.#rows.read(this.remuda.session.streamId, "edit", "disputed");
-    rows.sort((one, other) => (one.id < other.id ? -1 : 1));
-    return rows.map((row) => ({ ...(jsonObject(row.bytes) as Omit<Entry, "row">), row }));
+    this.#name = queueName(remuda);
   }
 
   /** An encrypted part. Readers verify it. */
@@ -58,7 +45,7 @@ export class QueueStore {
   }
 
   /** The entry is written last, so a listed file is complete. */
-  async add(entry: Omit<Entry, "row">, { manifest, readBatch }: Prepared, signal: AbortSignal): Promise<void> {
+  async add(entry: Entry, { manifest, readBatch }: Prepared, signal: AbortSignal): Promise<void> {
     const check = (): void => {
       signal.throwIfAborted();
       if (this.remuda.ended) throw this.remuda.ended;
@@ -80,18 +67,15 @@ export class QueueStore {
         throw thrown;
       }
     });
-    this.#announce();
+    announceQueue(this.remuda);
   }
 
-  /** A file that is not queued is no error. With `isDiscarded`, the same transaction adds a queued file to `discarded`. */
-  async remove(hash: string, { isDiscarded = false } = {}): Promise<void> {
-    const found = (await this.#entryKeys()).filter(([, , , id]) => hashIn(id) === hash);
-    if (found.length === 0) return;
-    const changes = found.map(deletion);
-    for (const [, , streamId = ""] of isDiscarded ? found : [])
-      changes.push([[this.#rows.owner, DISCARDED, streamId, hash], { version: 1 }]);
-    await this.#deleteParts(hash, changes);
-    this.#announce();
+  discard(hash: string): Promise<void> {
+    const mark = ([owner = "", , streamId = ""]: RowKey): Change => [
+      [owner, DISCARDED, streamId, hash],
+      { version: 1 },
+    ];
+    return removeFile(this.remuda, hash, (entries) => entries.map(mark));
   }
 
   /** The discarded files of this stream, and of those that it has replaced. */
@@ -107,7 +91,7 @@ export class QueueStore {
   /** Deletes parts without an entry. Their page ended while it stored them, or their entry was another user's. */
   sweep(): Promise<void> {
     return this.locked(PARTS, { ifAvailable: true }, async () => {
-      const listed = new Set((await this.#entryKeys()).map(([, , , id]) => hashIn(id)));
+      const listed = new Set((await entryKeys(this.#rows)).map(([, , , id]) => hashIn(id)));
       const orphans = (await this.#rows.table.keys(this.#key())).filter(([, , hash]) => !listed.has(hash));
       if (orphans.length > 0) await this.#rows.table.write(orphans.map(deletion));
     });
@@ -124,33 +108,20 @@ export class QueueStore {
     const tabs = this.remuda.session.store.channel(this.#name);
     tabs?.addEventListener("message", changed);
     signal.addEventListener("abort", () => tabs?.close());
-    this.remuda.addEventListener(CHANGE, changed, { signal });
+    this.remuda.addEventListener(QUEUE_CHANGE, changed, { signal });
   }
 
-  #announce(): void {
-    const tabs = this.remuda.session.store.channel(this.#name);
-    tabs?.postMessage(null);
-    tabs?.close();
-    if (!tabs) this.remuda.dispatchEvent(new Event(CHANGE));
-  }
-
-  async #writeEntry(entry: Omit<Entry, "row">): Promise<void> {
+  async #writeEntry(entry: Entry): Promise<void> {
     const { hold, streamId } = this.remuda.session;
     const [id, bytes] = [rowId() + entry.reference.hash, new TextEncoder().encode(JSON.stringify(entry))];
     const row: Row = hold?.isActive ? { id, bytes, kind: "disputed", page: hold.page } : { id, bytes, kind: "edit" };
     await whileHeld(hold, this.#rows.write(streamId, [row]));
   }
 
-  /** Those of all streams. A confirmation turns a `disputed` row into an `edit`, so this order of reads misses none. */
-  async #entryKeys(): Promise<RowKey[]> {
-    const { table, owner } = this.#rows;
-    return [...(await table.keys([owner, "disputed"])), ...(await table.keys([owner, "edit"]))];
-  }
-
-  async #deleteParts(hash: string, changes: Change[] = []): Promise<void> {
+  async #deleteParts(hash: string): Promise<void> {
     const { table } = this.#rows;
     const parts = await table.keys(this.#key(hash));
-    await table.write([...changes, ...parts.map(deletion)]);
+    await table.write(parts.map(deletion));
   }
 
   #key(...parts: string[]): RowKey {

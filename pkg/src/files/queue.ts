@@ -7,6 +7,7 @@ import { onOnline } from "../common/backoff.js";
 import { RemudaError } from "../common/error.js";
 import { allowProxy } from "../common/proxy.js";
 import type { Backlog } from "../runtime/unsent-work.js";
+import { type FileWork, files as queued, removeFile } from "../unsent/files.js";
 import { batchesOf } from "./batches.js";
 import { uncache } from "./cache.js";
 import { fileError } from "./error.js";
@@ -75,7 +76,7 @@ export class FileQueue extends EventTarget {
   readonly #pauses = new Map<string, { untilMs: number; error: RemudaError | null }>();
   #uploadChecks = 0;
   #isDeleting = false;
-  #entries: Entry[] = [];
+  #entries: FileWork<FileReference>[] = [];
   #files: readonly QueuedFile[] = [];
   #turn: Promise<unknown> = Promise.resolve();
   /** A read of the entries that has not started yet. */
@@ -159,7 +160,7 @@ export class FileQueue extends EventTarget {
    */
   async discard(reference: { hash: string }, options: Abortable = {}): Promise<void> {
     const hash = toHash(toOptions(reference, "reference").hash, "reference.hash");
-    await abortable(options, () => this.#store.remove(hash, { isDiscarded: true }));
+    await abortable(options, () => this.#store.discard(hash));
     await abortable(options, () => this.#read());
   }
 
@@ -201,7 +202,8 @@ export class FileQueue extends EventTarget {
   #read(): Promise<void> {
     this.#nextRead ??= this.#turn.then(async () => {
       this.#nextRead = undefined;
-      this.#entries = await this.#store.entries();
+      this.#entries = (await queued.list(this.#remuda)) as FileWork<FileReference>[];
+      this.#entries.sort((one, other) => (one.row.id < other.row.id ? -1 : 1));
       const hashes = new Set(this.#entries.map(({ reference }) => reference.hash));
       for (const [hash, transfer] of this.#uploads) if (!hashes.has(hash)) transfer.end();
       for (const hash of this.#pauses.keys()) if (!hashes.has(hash)) this.#pauses.delete(hash);
@@ -230,7 +232,7 @@ export class FileQueue extends EventTarget {
   #show(hasEnded = false): void {
     const { hold } = this.#remuda.session;
     const shown = new Set(this.#files.map(({ reference }) => reference.hash));
-    const isShown = ({ reference, row: { page } }: Entry): unknown =>
+    const isShown = ({ reference, page }: FileWork): unknown =>
       !page || page === hold?.page || shown.has(reference.hash) || (hold?.isActive && !hold.hidden.includes(page));
     const files = (this.#remuda.hasLostUser ? [] : this.#entries)
       .filter(isShown)
@@ -246,7 +248,7 @@ export class FileQueue extends EventTarget {
     this.#refreshLater();
     for (const entry of this.#entries) {
       const { hash } = entry.reference;
-      const isDue = entry.row.kind === "edit" && (this.#pauses.get(hash)?.untilMs ?? 0) <= performance.now();
+      const isDue = !entry.page && (this.#pauses.get(hash)?.untilMs ?? 0) <= performance.now();
       if (isDue && !this.#uploads.has(hash) && this.#uploads.size < PARALLEL_UPLOADS) void this.#attempt(entry);
     }
   }
@@ -305,7 +307,7 @@ export class FileQueue extends EventTarget {
     await send(transfer, new LocalStore(this.#remuda), { key, manifest, readBatch }, laneId, { lane });
     transfer.signal.throwIfAborted();
     await this.#options.onUploaded?.(reference);
-    await this.#store.remove(hash);
+    await removeFile(this.#remuda, hash);
   }
 
   readonly #report = (thrown: unknown): void => {

@@ -12,6 +12,7 @@ import { documentError, overLimitsError, stuckViewError } from "../documents/err
 import type { Journal } from "../documents/journal.js";
 import { decode, type Entry, UPDATE } from "../documents/message.js";
 import type { Row } from "../documents/row-store.js";
+import { isUnaccepted } from "../documents/row-store.js";
 import { clear } from "./clear.js";
 import { findConflict } from "./conflicts.js";
 import { type Edit, Edits, isRelayed, MANY_UPDATES } from "./edits.js";
@@ -190,12 +191,12 @@ export class Document {
       const updates = this.replica.restore(states);
       // The rows do not say whether they have batches after their end.
       this.replica.noteAhead(this.replica.last);
-      for (const row of edits) (row.isUnaccepted ? this.unaccepted : this.edits).restore(row);
+      for (const row of edits) (isUnaccepted(row) ? this.unaccepted : this.edits).restore(row);
       this.#reissue();
       // The tab that saw the rollback has deleted rows that another tab's later rows may build on.
       if (this.replica.end && this.edits.lost.length > 0) this.replica.coverage.distrust();
       const isShown = states.every(({ id }) => this.#previewed.has(id));
-      const unaccepted = edits.filter(({ isUnaccepted }) => isUnaccepted).map(({ bytes }) => bytes);
+      const unaccepted = edits.filter(isUnaccepted).map(({ bytes }) => bytes);
       this.#show([...(isShown ? [] : updates), ...unaccepted, ...this.edits.all.map(({ row }) => row.bytes)]);
     });
     for (const { row } of recent) this.adopt(row.bytes, "tab");

@@ -24,7 +24,7 @@ export interface Edit {
 
 /** Whether the edit may hold what another member wrote. This user must not sign for it. */
 export function isRelayed({ source, row }: Edit): boolean {
-  return source === "painted" || source === "repair" || Boolean(row.isLost || row.isCarried);
+  return source === "repair" || Boolean(row.origin);
 }
 
 /** From this many updates on, a difference of two documents is smaller than their merge. */
@@ -53,7 +53,7 @@ export class Edits {
 
   /** The content that the provider has lost and that this document still waits to see again. */
   get lost(): Edit[] {
-    return this.own.filter(({ row }) => row.isLost);
+    return this.own.filter(({ row }) => row.origin === "lost");
   }
 
   get rows(): Row[] {
@@ -66,7 +66,8 @@ export class Edits {
   }
 
   add(bytes: Uint8Array, source: Edit["source"], more: Partial<Edit> = {}): Edit {
-    const row: Row = { id: rowId(), kind: "edit", bytes, isPainted: source === "painted", laneNonce: this.laneNonce };
+    const row: Row = { id: rowId(), kind: "edit", bytes, laneNonce: this.laneNonce };
+    if (source === "painted") row.origin = source;
     if (source === "own") row.client = this.client;
     if (this.firstId?.clock && this.firstId.client === row.client) row.firstClock = this.firstId.clock;
     const dueMs = source === "own" ? 0 : afterAuthor(bytes) + (source === "tab" ? 2_000 : 0);
@@ -102,7 +103,7 @@ export class Edits {
     // Places of the lost history mean nothing now.
     this.requeue(() => true);
     const { row } = this.add(bytes, "own", { dueMs: afterAuthor(bytes), number: 0 });
-    row.isLost = true;
+    row.origin = "lost";
     row.signers = signers;
   }
 
@@ -134,7 +135,7 @@ export class Edits {
 
   restore(row: Row): void {
     this.laneNonce ??= row.laneNonce;
-    this.add(row.bytes, row.isPainted ? "painted" : "own", { row, needsStoring: true });
+    this.add(row.bytes, row.origin === "painted" ? "painted" : "own", { row, needsStoring: true });
   }
 
   /** An own edit is invisible without the updates that it builds on, so those are stored with it. Returns their rows. */
@@ -167,7 +168,8 @@ export class Edits {
     origin: unknown,
     withoutUnaccepted = (update: Uint8Array): Uint8Array => update,
   ): Uint8Array[] {
-    const conflictOf = ({ bytes, client, firstClock = 0, isLost }: Row): Y.ID | null => {
+    const conflictOf = ({ bytes, client, firstClock = 0, origin }: Row): Y.ID | null => {
+      const isLost = origin === "lost";
       if (user === undefined || client === undefined || isLost) return findConflict(doc, bytes, undefined, isLost);
       const isOwn = (clock: number): boolean => attribution.authorOf(client, clock)?.user === user;
       let end: number | undefined;

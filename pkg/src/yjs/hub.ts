@@ -4,7 +4,7 @@ import { backoffMs, onOnline } from "../common/backoff.js";
 import { RemudaError } from "../common/error.js";
 import { mayPass } from "../common/restart.js";
 import { Alarm, inParallel, REPORTED_ATTEMPT, share } from "../common/scheduling.js";
-import { documentsOf, onErased } from "../documents/erased.js";
+import { onErased } from "../documents/erased.js";
 import { WRONG_CLASS, wrongClassError } from "../documents/error.js";
 import { RowStore } from "../documents/row-store.js";
 import { followDiscards } from "./discard.js";
@@ -54,7 +54,7 @@ export class Hub extends Stream implements Links {
 
   private constructor(remuda: Remuda) {
     super(remuda);
-    this.store = documentsOf(remuda);
+    this.store = RowStore.of(remuda);
     hubs.set(remuda, this);
     remuda.addEventListener("status", () => this.#onStatus());
     // Another page's held edits have become the user's own.
@@ -192,7 +192,7 @@ export class Hub extends Stream implements Links {
   /** Tries until the storage can be read, or the connection ends. */
   async #sendStoredEdits(signal: AbortSignal, failures = 0): Promise<void> {
     try {
-      const lanes = new Set(await this.store.lanesWithEdits());
+      const lanes = new Set(await this.store.lanesWith("edit"));
       const reads = [...this.attached].filter(({ lane }) => lanes.has(lane)).map(({ tabRows }) => tabRows.read());
       await Promise.all([...reads, this.#completeAll([...lanes], this.store, this.#snapshots)]);
     } catch (thrown) {

@@ -7,6 +7,7 @@ import { RemudaError } from "../common/error.js";
 import { hasCode } from "../common/failure.js";
 import { placeKey } from "../common/place.js";
 import { Alarm, serialized } from "../common/scheduling.js";
+import { IdSet } from "../documents/id-set.js";
 import { decode, type Entry, encode, Joiner, PART_BYTES, UPDATE } from "../documents/message.js";
 import { withBases } from "./bases.js";
 import type { Document } from "./document.js";
@@ -83,10 +84,12 @@ export class OutboxCopy {
     const joiner = new Joiner();
     for (const part of this.document.replica.joiner.unfinished()) joiner.take(...part);
     const partsOf = ({ entry, payload }: OutboxEntry): unknown => (payload && decode(payload)?.numbers[0]) ?? entry;
+    const stored = new IdSet(entries.length > 0 ? this.document.edits.own.map(({ row }) => row.bytes) : []);
     for (const entry of entries) {
       const update = entry.payload && joiner.take(entry.payload);
       if (!update || !isUpdate(update)) continue;
-      this.document.adopt(update);
+      // An unconfirmed page would hold the copy of stored edits as a new change.
+      if (!stored.covers(update)) this.document.adopt(update);
       for (const part of entries) if (partsOf(part) === partsOf(entry)) this.#entries.push(part.entry);
     }
     this.awaitsKey = !hasItems || entries.some(({ sealed }) => sealed === "encryption/no-key");

@@ -7,7 +7,7 @@ import type { EarlyConnection } from "../access/typist.js";
 import type { Remuda } from "../cbqs/remuda.js";
 import { RemudaError } from "../common/error.js";
 import { askEarly, type LaneName } from "../documents/bundle.js";
-import { type Row, RowStore } from "../documents/row-store.js";
+import { isUnaccepted, type Row, RowStore } from "../documents/row-store.js";
 import { documentTable } from "../documents/table.js";
 import { loadReader, readFirst } from "../first-reader/read.js";
 import type { Document } from "./document.js";
@@ -123,7 +123,7 @@ export class Preview {
     if (edits.length + states.length === 0) return this.#showFirst(document, client, name, start);
     this.#shownOwner = store.owner;
     // Another tab may delete these rows before the load reads them.
-    for (const { isUnaccepted, bytes } of edits) if (isUnaccepted) document.unaccepted.add(bytes);
+    for (const { bytes } of edits.filter(isUnaccepted)) document.unaccepted.add(bytes);
     document.preview([...updates, ...edits.map(({ bytes }) => bytes)], states);
   }
 

@@ -243,7 +243,7 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
   get assurance(): "none" | "lane-set" {
     const { edits, state, replica, unaccepted } = this.#document;
     if (unaccepted.hasRefused || replica.lacksContent) return "none";
-    const isUnproven = edits.all.some(({ source, row }) => source === "painted" || row.isLost);
+    const isUnproven = edits.all.some(({ source, row }) => source === "painted" || row.origin === "lost");
     return isUnproven || state.setback?.problem || state.setback?.error || !replica.isExact ? "none" : "lane-set";
   }
 

@@ -80,12 +80,12 @@ export class RelayCheck {
 
   #exclude(edit: Edit): void {
     const { document } = this;
-    const { bytes, signers = {}, isLost } = edit.row;
+    const { bytes, signers = {}, origin } = edit.row;
     const refused = this.#refused.get(edit) ?? [];
     const footprint = mergeFootprints(refused.flatMap((signer) => signers[signer] ?? []));
     const { part, rest } = divide(bytes, footprint, document.replica.doc);
     this.#refused.set(edit, []);
-    document.unaccepted.add(part, isLost);
+    document.unaccepted.add(part, origin === "lost");
     document.edits.rewrite(edit, rest);
     document.showVerified([]);
   }

@@ -19,7 +19,7 @@ const RETRY_MS = 2_000;
 const PAGE = `remuda/yjs/${rowId()}`;
 const unclaimed = new RowStore(documentTable, UNCLAIMED, true);
 
-type Found = Omit<Rescued, "name"> & { id?: string };
+type Found = Omit<Rescued, "name"> & { id?: string; isConfirmed?: boolean };
 
 /** A name under which this page may find edits. */
 interface Source {
@@ -96,7 +96,9 @@ export class SafetyNet {
     const { document } = this;
     const isHeld = link.journal.store.holder !== undefined;
     const found = isInBrowser(link.journal.store.table) ? await this.#find(link) : [];
-    for (const { bytes } of found) if (isWellFormed(bytes)) document.adopt(bytes);
+    // An unconfirmed page must not hold the edits of a confirmed one as changes of its own.
+    for (const { bytes, isConfirmed } of found)
+      if (isWellFormed(bytes)) document.adopt(bytes, isHeld && isConfirmed ? "tab" : "own");
     const clear = async (): Promise<void> => {
       await Promise.allSettled([...this.#writes, document.until(() => document.isStored || document.isErased)]);
       // Held edits may never be sent, so their originals stay until a verified record has them.
@@ -130,7 +132,7 @@ export class SafetyNet {
     const { store } = link.journal;
     const { owner, table } = store;
     const neutral = [UNCLAIMED, RowStore.confirmed(link.stream.remuda, "files").owner];
-    const found: Found[] = await rescued(owner + link.lane);
+    const found: Found[] = (await rescued(owner + link.lane)).map((it) => ({ ...it, isConfirmed: true }));
     const [mayHaveRows] = await Promise.all([this.#mayHaveRows, this.#named]);
     for (const { name, hasTypist, hasEndpoint } of this.#sources) {
       const early: Found[] = await rescued(UNCLAIMED + name);
@@ -167,7 +169,7 @@ export class SafetyNet {
     const isOfSignIn = ({ atMs }: Found): boolean =>
       !mayBeOfOtherTenant && signedInAtMs <= atMs && atMs <= answeredAtMs;
     // A page that has shown its first text knows its user, and stores each edit under that user too.
-    const ownRows = store.holder ? [] : this.document.edits.rows.filter((row) => !row.isPainted && !row.isUnaccepted);
+    const ownRows = store.holder ? [] : this.document.edits.rows.filter(({ origin }) => origin !== "painted");
     const own = new IdSet(ownRows.map(({ bytes }) => bytes));
     const isKnown = (it: Found): boolean =>
       Boolean(it.id?.startsWith(PAGE)) || isOfSignIn(it) || own.covers(it.bytes) || this.#isVerified(it);
@@ -216,7 +218,7 @@ export class SafetyNet {
     if (this.#isDiscarded || (!link && this.typist.session()?.hasEnded)) return;
     if (isStored || isErased || (link && (!isInBrowser(store.table) || store.hasEnded))) return;
     const updates = edits.rows
-      .filter((row) => !row.isPainted && !row.isUnaccepted && !link?.journal.has(row))
+      .filter((row) => row.origin !== "painted" && !link?.journal.has(row))
       .map(({ bytes }) => bytes);
     const name = link?.lane ?? this.#name;
     if (name) rescue(store.owner + (store.holder ?? "") + name, merge(updates), store.isEncrypted ? this.#key : null);

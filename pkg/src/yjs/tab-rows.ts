@@ -4,11 +4,9 @@
  */
 
 import { Alarm } from "../common/scheduling.js";
-import { isOwnEdit } from "../documents/database.js";
 import type { Journal } from "../documents/journal.js";
-import { rescued } from "../documents/rescued-edits.js";
 import type { Row } from "../documents/row-store.js";
-import { isInBrowser } from "../documents/table.js";
+import { unloadedEdits } from "../unsent/edits.js";
 import { findConflict } from "./conflicts.js";
 import type { Document } from "./document.js";
 import { contains, isWellFormed } from "./updates.js";
@@ -27,19 +25,18 @@ export class TabRows {
     private readonly journal: Journal,
     private readonly lane: string,
   ) {
-    const isDurable = ({ bytes, isLost }: Row): boolean =>
-      !isLost && contains(document.replica.doc, bytes) && !findConflict(document.replica.doc, bytes);
+    const isDurable = ({ bytes, origin }: Row): boolean =>
+      !origin?.endsWith("lost") && contains(document.replica.doc, bytes) && !findConflict(document.replica.doc, bytes);
     const sweep = (): Promise<void> => journal.replaceEdits(isDurable).catch((thrown) => document.report(thrown));
     this.#alarm = new Alarm(document.signal, () => document.isSynced && sweep());
   }
 
   /** Gives the document the edits that other tabs have stored since it loaded. */
   async read(): Promise<void> {
-    const { table, owner } = this.journal.store;
-    const unloaded = isInBrowser(table) ? await rescued(owner + this.lane) : [];
+    const unloaded = await unloadedEdits(this.journal.store, this.lane);
     const rows = await this.journal.readOthers();
     const edits = [
-      ...rows.filter((row) => isOwnEdit(row) && !row.isUnaccepted && !row.isLost),
+      ...rows.filter(({ origin }) => !origin),
       ...unloaded.filter(({ bytes }) => isWellFormed(bytes)).map(({ name, bytes }) => ({ id: name, bytes })),
     ];
     for (const { id, bytes } of edits) if (!this.#found.has(id)) this.document.adopt(bytes, "tab");

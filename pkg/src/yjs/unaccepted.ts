@@ -66,7 +66,7 @@ export class Unaccepted {
 
   /** Lost content stays stored until the user gives it up, because this may be its only copy. */
   add(bytes: Uint8Array, isLost = false): void {
-    const row: Row = { id: rowId(), kind: "edit", bytes, isPainted: true, isUnaccepted: true, isLost };
+    const row: Row = { id: rowId(), kind: "edit", bytes, origin: isLost ? "unaccepted-lost" : "unaccepted" };
     this.#items.push({ row, state: "unjudged", needsStoring: isLost });
   }
 
@@ -100,7 +100,7 @@ export class Unaccepted {
     if (unjudged.length > 0) this.#detached = new WeakSet();
     for (const item of unjudged) {
       item.state = waitsIn(replica.doc, item.row.bytes) ? "waiting" : "refused";
-      item.needsStoring = Boolean(item.row.isLost);
+      item.needsStoring = item.row.origin === "unaccepted-lost";
     }
     return this.#items.length < length || unjudged.length > 0;
   }

@@ -89,12 +89,12 @@ export const FAULTS: Record<string, [file: string, original: string | RegExp, pl
     "$& if (ON) return Promise.resolve({});",
   ],
   "a carried append repeats": [
-    "access/held-appends.js",
+    "unsent/appends.js",
     "hold.page ? actionOf(hold.page) :",
     '$& hold.reason === "uncertain" && ON ? "release" :',
   ],
   '"Saved" shows over moved edits': [
-    "access/held-rows.js",
+    "unsent/edits.js",
     "export function shareEdits(remuda, lane, rows) {",
     "$& if (ON) return;",
   ],
@@ -123,11 +123,7 @@ export const FAULTS: Record<string, [file: string, original: string | RegExp, pl
     "const device = history ?",
     "const device = history || ON ?",
   ],
-  "queued files do not move to a successor": [
-    "access/carry-files.js",
-    "const entry = jsonObject(row.bytes);",
-    "if (ON) return; $&",
-  ],
+  "queued files do not move to a successor": ["unsent/carry.js", "const lane = isName(old)", "if (ON) return; $&"],
   "an uploader cannot delete a copied file": [
     "admin/copies/copy-files.js",
     "members.get(file.member) ?? file.member",
@@ -146,8 +142,8 @@ export const FAULTS: Record<string, [file: string, original: string | RegExp, pl
   ],
   "`discardEdits()` does not reach other tabs": ["yjs/discard.js", "tabs?.postMessage(lane);", "ON || $&"],
   "verified text does not move to a successor": [
-    "access/carry-documents.js",
-    "verified.map((update) => edit(update, true))",
+    "unsent/carry.js",
+    "verified.map((update) => edit(update, carried))",
     "(ON ? [] : $&)",
   ],
   "a reader that resumes gets its pages in the wrong order": [
@@ -160,10 +156,10 @@ export const FAULTS: Record<string, [file: string, original: string | RegExp, pl
     "const cached = new CachedFile(local, file, cache",
     "$& ?? !ON",
   ],
-  "`countUnsent` misses an unconfirmed page's edits and files": [
-    "access/unsent-count.js",
-    'kind !== "edit" && kind !== "disputed"',
-    'kind !== "edit" && (kind !== "disputed" || ON)',
+  "`countUnsent` misses an unconfirmed page's edits": [
+    "unsent/edits.js",
+    "KINDS.includes(kind)",
+    '$& && !(ON && kind === "disputed")',
   ],
   "a successor forgets who was removed": [
     "admin/streams/hand-over.js",

@@ -39,7 +39,7 @@ const HINTS: Record<string, [seed: number, words: string]> = {
   "verified text does not move to a successor": [72, "fast edit restore provider"],
   "a reader that resumes gets its pages in the wrong order": [96, "chatty sendMany"],
   "a received file is not cached": [8, "upload"],
-  "`countUnsent` misses an unconfirmed page's edits and files": [8, "fast queues"],
+  "`countUnsent` misses an unconfirmed page's edits": [8, "fast queues"],
   "a successor forgets who was removed": [3, "remove recover migrate"],
   "a migration drops the settings from `configure`": [96, "configure.maxLanes migrate"],
   "an export ignores `to`": [84, "exportEntries.to export"],

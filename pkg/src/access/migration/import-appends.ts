@@ -6,8 +6,8 @@ import { RemudaError } from "../../common/error.js";
 import { hexToBytes } from "../../common/hex.js";
 import { jsonObject } from "../../common/http.js";
 import { type Row, RowStore } from "../../documents/row-store.js";
+import { heldEntries } from "../../unsent/appends.js";
 import type { AccessCache } from "../cache.js";
-import { heldEntries } from "../held-appends.js";
 
 /** An append that is too large for one entry keeps its content in failed entries of this size. */
 const PART_BYTES = 1_000_000;

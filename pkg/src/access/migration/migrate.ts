@@ -4,8 +4,8 @@
  */
 
 import { RowStore } from "../../documents/row-store.js";
+import { heldEntries } from "../../unsent/appends.js";
 import { oldestFirst } from "../cache.js";
-import { heldEntries } from "../held-appends.js";
 import type { HeldPage } from "../held-pages.js";
 import type { Settling } from "../settler.js";
 import type { AccessAnswer } from "../types.js";

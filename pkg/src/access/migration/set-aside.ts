@@ -2,10 +2,9 @@
 
 import type { Port } from "../../cbqs/port.js";
 import type { Remuda } from "../../cbqs/remuda.js";
-import { type Rescued, rescued } from "../../documents/rescued-edits.js";
 import { type Row, RowStore, rowId } from "../../documents/row-store.js";
+import { edits, pageOfRelease4, unloadedEdits } from "../../unsent/edits.js";
 import { type AccessCache, oldestFirst } from "../cache.js";
-import { RELEASE_4 } from "../held-pages.js";
 import type { Settling } from "../settler.js";
 import type { AccessAnswer, FormerAnswer } from "../types.js";
 import { importAppends, type OldAppend } from "./import-appends.js";
@@ -29,11 +28,15 @@ export async function setAside(cached: AccessAnswer, cache: AccessCache, openOff
     const port: Port<"setAsideAfter"> = source.port;
     await port.call("setAsideAfter", [BigInt(lastEntry), page]);
     const store = RowStore.confirmed(source);
-    const edits = await editsSince(store, unconfirmedAtMs);
-    for (const { lane, rows, unloaded } of edits) {
-      const copies = unloaded.map(({ bytes }): Row => ({ id: rowId(), kind: "edit", bytes }));
-      await store.write(lane, ofKind([...rows, ...copies], "disputed"), rows);
-      for (const { remove } of unloaded) remove();
+    // A row's id starts with its time.
+    const isRecent = ({ id }: Row): boolean => Number(id.slice(0, 13)) >= unconfirmedAtMs;
+    for (const lane of new Set((await edits.list(source, true)).map(({ lane }) => lane))) {
+      const rows = (await store.read(lane, "edit")).filter(isRecent);
+      const unloaded = await unloadedEdits(store, lane);
+      const copies = unloaded.map(({ bytes }) => ({ id: rowId(), bytes }));
+      const held = [...rows, ...copies].map((row): Row => ({ ...row, kind: "disputed" }));
+      await store.write(lane, held, rows);
+      for (const { remove } of unloaded) await remove();
     }
     await cache.put("current", confirmed);
   } finally {
@@ -56,7 +59,7 @@ export async function importDisputes({ remuda, cache, openOffline }: Settling): 
 
 /** That release stored no sign-in, so only the user's claim releases the changes. Returns the name of their page. */
 async function addPage(cache: AccessCache, { streamId, user }: AccessAnswer, sinceMs: number): Promise<string> {
-  const page = RELEASE_4 + streamId.slice(0, 32);
+  const page = pageOfRelease4(streamId);
   await cache.pages.put(page, {
     streamId,
     user,
@@ -66,26 +69,4 @@ async function addPage(cache: AccessCache, { streamId, user }: AccessAnswer, sin
     isContested: true,
   });
   return page;
-}
-
-/** A row's id starts with its time. `unloaded` are the edits that a closing page could not store in a row. */
-async function editsSince(
-  store: RowStore,
-  sinceMs: number,
-): Promise<{ lane: string; rows: Row[]; unloaded: Rescued[] }[]> {
-  const keys = await store.table.keys([store.owner]);
-  const lanes = new Set(keys.map(([, kind, lane = "", named = ""]) => (kind === "name" ? named : lane)));
-  const isRecent = ({ id }: Row): boolean => Number(id.slice(0, String(sinceMs).length)) >= sinceMs;
-  const edits = await Promise.all(
-    [...lanes].map(async (lane) => ({
-      lane,
-      rows: (await store.read(lane, "edit")).filter(isRecent),
-      unloaded: await rescued(store.owner + lane),
-    })),
-  );
-  return edits.filter(({ rows, unloaded }) => rows.length + unloaded.length > 0);
-}
-
-function ofKind(rows: Row[], kind: Row["kind"]): Row[] {
-  return rows.map((row) => ({ ...row, kind }));
 }
