@@ -11,7 +11,6 @@ import { transactKeys } from "../../keys/key-store.js";
 import { deleteMemberKey } from "../../keys/member-key.js";
 import { adoptedVaultRow, VAULTS } from "../../keys/member-vault.js";
 import { partitionsOf, UserStore } from "../../keys/user-store.js";
-import { lockName } from "../locks.js";
 import { announce } from "./news.js";
 import { Records } from "./records.js";
 import { type Plan, readSessions, type SessionRow } from "./registry.js";
@@ -21,7 +20,6 @@ export async function finish(row: SessionRow, plan: Plan, profile: Profile): Pro
   const { database, user } = plan;
   publishTombstone(row.id);
   announce({ ending: row }, profile);
-  endEarlierReleases(plan, profile);
   const names = await namesOf(plan, profile);
   const stores = names.map((name) => new UserStore({ database, user: name }, profile));
   // The keys go first, because a start reads them while it reads the sessions.
@@ -44,13 +42,6 @@ export async function finish(row: SessionRow, plan: Plan, profile: Profile): Pro
 /** Another tab has performed the step. */
 export function allowDone(thrown: unknown): void {
   if ((thrown as RemudaError | null)?.code !== "client/signed-out") throw thrown;
-}
-
-/** The clients of release 0.7.0 check no tombstone. They end when they lose this lock. */
-function endEarlierReleases({ database, user }: Plan, profile: Profile): void {
-  const lock = lockName(database, user, "session");
-  // A second tab that finishes this sign-out may take the lock away again.
-  if (profile === globalThis) void Promise.allSettled([navigator.locks.request(lock, { steal: true }, () => null)]);
 }
 
 async function deleteDocuments(row: SessionRow, plan: Plan, stores: UserStore[], profile: Profile): Promise<void> {
