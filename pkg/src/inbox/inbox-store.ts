@@ -4,7 +4,6 @@ import { rightsOf } from "../cbqs/access.js";
 import type { LaneState, News } from "../cbqs/conversation/lane-poll.js";
 import type { Session } from "../cbqs/session.js";
 import { earlier } from "../common/place.js";
-import { limited } from "../common/scheduling.js";
 import type { Table } from "../keys/user-store.js";
 
 const CURSOR = "cursor";
@@ -31,9 +30,6 @@ export function grantedBy(grant: Uint8Array): ((lane: string) => boolean) | null
   const granted = new Set(lanes);
   return lanes === "all" ? null : (lane) => granted.has(lane);
 }
-
-/** A client in memory has no other tab, but it can have several inboxes. */
-const inMemoryTurn = limited(1);
 
 /** The earlier place and the earlier version of two cursors. */
 function earlierCursor(one: string, other: string): string {
@@ -63,9 +59,7 @@ export class InboxStore {
   /** It also stores the news of other lanes, because another inbox may use the same cursor for them. */
   async take(news: News): Promise<void> {
     const { store, streamId } = this.session;
-    const write = (): Promise<void> => this.#write(news);
-    if (store.isDurable) await store.profile.navigator.locks.request(`remuda/inbox/${store.id}${streamId}`, write);
-    else await inMemoryTurn(write);
+    await store.exclusively(`remuda/inbox/${store.id}${streamId}`, () => this.#write(news));
     this.#since = news.cursor;
   }
 

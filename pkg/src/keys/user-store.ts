@@ -1,5 +1,6 @@
 /** What one user stores on this device, beside the records. Only this module knows the names, and which storage is memory. */
 import type { Profile } from "../common/profile.js";
+import { limited } from "../common/scheduling.js";
 import type { StoreSession } from "./key-store.js";
 import { type UseKeys, withVaultStore } from "./member-vault.js";
 
@@ -39,6 +40,7 @@ export class UserStore {
   readonly isDurable: boolean;
   readonly session: StoreSession | undefined;
   readonly #memory = new Map<string, unknown>();
+  readonly #inTurn = limited(1);
 
   constructor(
     options: StoreOptions,
@@ -72,6 +74,11 @@ export class UserStore {
   /** Reaches this user's other tabs. Null if they cannot see this client's data. */
   channel(name: string): BroadcastChannel | null {
     return this.isDurable ? new BroadcastChannel(name) : null;
+  }
+
+  /** Runs `task` while no other task of this name runs on this data, in any tab. */
+  async exclusively(name: string, task: () => Promise<void>): Promise<void> {
+    await (this.isDurable ? this.profile.navigator.locks.request(name, task) : this.#inTurn(task));
   }
 
   /** Stores a note for this tab's next page, unless nothing may be stored. */
