@@ -1,7 +1,9 @@
 /** The body of `Messages.list`. */
 import type { Abortable } from "../common/abort.js";
-import { Conversation, type ConversationPlan } from "./conversation/conversation.js";
+import { loadCalls } from "./conversation/actions.js";
+import type { Conversation } from "./conversation/conversation.js";
 import type { Skipped } from "./message.js";
+import type { MessagesOptions } from "./messages.js";
 import type { Remuda } from "./remuda.js";
 import type { OutboxEntry } from "./types.js";
 import type { ListedMessage } from "./unsent.js";
@@ -26,16 +28,30 @@ export interface ListedMessages<T> extends AsyncIterableIterator<readonly Listed
   loadLater(count?: number, options?: Abortable): Promise<number>;
 }
 
-export function listMessages<T>(remuda: Remuda, plan: ConversationPlan<T>): ListedMessages<T> {
+export function listMessages<T>(
+  remuda: Remuda,
+  lane: string,
+  options: MessagesOptions<T> | undefined,
+): ListedMessages<T> {
   let isChanged = false;
   let wake = (): void => undefined;
-  const list = new Conversation(remuda, plan, () => {
+  const onChange = (): void => {
     isChanged = true;
     wake();
-  });
+  };
+  const skipped: Skipped[] = [];
+  let opened: Conversation<T> | undefined;
+  let isReturned = false;
+  const open = async (): Promise<Conversation<T>> => {
+    const calls = await loadCalls();
+    opened ??= new calls.Conversation(remuda, calls.planList(remuda, lane, options), onChange, skipped);
+    return opened;
+  };
   /** The state of the list that was yielded last. */
   let isCaughtUp = false;
   async function* generate(): AsyncGenerator<readonly ListedMessage<T>[], undefined> {
+    const list = await open();
+    if (isReturned) return;
     let outcome: PromiseSettledResult<void> | undefined;
     const ended = Promise.allSettled([list.follow(true)]).then(([result]) => {
       outcome = result;
@@ -63,16 +79,17 @@ export function listMessages<T>(remuda: Remuda, plan: ConversationPlan<T>): List
   const lists = generate() as ReturnType<typeof generate> & Pick<ListedMessages<T>, "unreadable" | "hasLater">;
   const finish = lists.return.bind(lists);
   Object.defineProperty(lists, "caughtUp", { get: (): boolean => isCaughtUp });
-  Object.defineProperty(lists, "unreadable", { get: (): readonly OutboxEntry[] => list.unreadable });
-  Object.defineProperty(lists, "hasLater", { get: (): boolean => list.hasLater });
+  Object.defineProperty(lists, "unreadable", { get: (): readonly OutboxEntry[] => opened?.unreadable ?? [] });
+  Object.defineProperty(lists, "hasLater", { get: (): boolean => opened?.hasLater ?? options?.around !== undefined });
   return Object.assign(lists, {
-    skipped: list.skipped,
+    skipped,
     // A generator would take `return` only after its next list.
     return() {
-      list.stop();
+      isReturned = true;
+      opened?.stop();
       return finish(undefined);
     },
-    loadEarlier: (count?: number, options?: Abortable): Promise<number> => list.loadEarlier(count, options),
-    loadLater: (count?: number, options?: Abortable): Promise<number> => list.loadLater(count, options),
+    loadEarlier: async (count?: number, given?: Abortable): Promise<number> => (await open()).loadEarlier(count, given),
+    loadLater: async (count?: number, given?: Abortable): Promise<number> => (await open()).loadLater(count, given),
   });
 }

@@ -3,10 +3,8 @@ import { type Abortable, abortable } from "../common/abort.js";
 import { RemudaError } from "../common/error.js";
 import type { ItemIterator } from "../runtime/items.js";
 import { authorError } from "./author-error.js";
-import { LATEST_CHANGES, parseChange } from "./change.js";
 import { loadCalls, type MessageActions, messageActions } from "./conversation/actions.js";
 import type { ChangesOptions, MessageChange } from "./conversation/change-loop.js";
-import { Conversation, type ConversationPlan } from "./conversation/conversation.js";
 import type { ErasureOrderItem } from "./erasure-types.js";
 import { type ListedMessages, listMessages } from "./listed-messages.js";
 import type { Decodable, Message, Parse, Skipped } from "./message.js";
@@ -14,18 +12,16 @@ import { decodeRecord, encodeData } from "./message.js";
 import { MessageFilter } from "./message-filter.js";
 import { readItems, unlessClosed } from "./message-items.js";
 import { prepareLatest } from "./message-latest.js";
-import { type ListListener, type ListPlan, type ListSource, MessageList } from "./message-list.js";
+import type { ListListener, ListSource } from "./message-list.js";
 import { NEAR_END, type Reader, readRange, toPosition, toRange } from "./message-range.js";
 import type { HistoryOptions } from "./pager.js";
 import { patiently } from "./patiently.js";
 import { isHole } from "./placed.js";
-import { POSITION } from "./position.js";
 import { markAt, presentEnd, untilPassed } from "./range-end.js";
 import type { Remuda, SubscribeOptions } from "./remuda.js";
 import type { Subscription } from "./subscription.js";
 import type { AppendTicket } from "./ticket.js";
 import type { AppendRecord, Item } from "./types.js";
-import { UnsentMessages } from "./unsent.js";
 
 /** Options of `Remuda.messages`. Unlike in `subscribe`, `from` defaults to `"start"` on both classes, and `onGap` to `"accept"`. */
 export interface MessagesOptions<T> extends HistoryOptions, Omit<SubscribeOptions, "after"> {
@@ -80,7 +76,8 @@ export async function openMessages<T>(
   const parse = options?.parse;
   const chat = { remuda, lane, parse };
   const isAround = options?.around !== undefined;
-  const plan = await planList(remuda, lane, options);
+  // A bad position is refused by this call, and not by the list.
+  if (isAround) (await loadCalls()).planList(remuda, lane, options);
   const refuse = (): never => {
     throw RemudaError.client("client/invalid-argument", "`around` is for `list()`; a loop starts with `after`");
   };
@@ -90,7 +87,7 @@ export async function openMessages<T>(
     [Symbol.asyncIterator]: isAround ? refuse : iterator,
     append: async (data, { signal, ...record } = {}) =>
       remuda.append({ ...record, lane, payload: encodeData(data, parse) }, signal && { signal }),
-    list: () => listMessages(remuda, plan),
+    list: () => listMessages(remuda, lane, options),
     async *changes(given) {
       yield* (await loadCalls()).readChanges(chat, given);
     },
@@ -106,46 +103,10 @@ export async function openMessages<T>(
  * The code of lists that the hooks and the inbox need. They get it from their client.
  * Node's bundle of the client can then contain it, and a process loads fewer files.
  */
-export const LISTS = { planList, Conversation, messageActions, toPosition, loadCalls };
-
-async function planList<T>(
-  remuda: Remuda,
-  lane: string,
-  options: MessagesOptions<T> | undefined,
-): Promise<ConversationPlan<T>> {
-  if (options?.around === undefined) return conversationPlan(remuda, lane, options);
-  return (await loadCalls()).aroundPlan(remuda, lane, options);
-}
-
-export function conversationPlan<T>(
-  remuda: Remuda,
-  lane: string,
-  options: MessagesOptions<T> | undefined,
-): ConversationPlan<T> {
-  const onSkip = (): void => undefined;
-  return {
-    lane,
-    parse: options?.parse,
-    open: (changed, skipped) => new MessageList(remuda, listPlan(remuda, lane, options), changed, skipped),
-    planChanges: (companion) => listPlan(remuda, companion, { from: LATEST_CHANGES, parse: parseChange, onSkip }),
-  };
-}
-
-export function listPlan<T>(remuda: Remuda, lane: string, options: MessagesOptions<T> | undefined): ListPlan<T> {
-  const { parse, from, after, through } = options ?? {};
-  return {
-    lane,
-    open: (listener) => openReader(remuda, lane, options, listener),
-    openUnsent: () => new UnsentMessages(remuda, lane, parse),
-    last: typeof from === "object" && !after && !through ? (from?.last ?? 0) : 0,
-    after: typeof after === "bigint" ? after : 0n,
-    startsAtItem: Boolean(after) && !POSITION.test(String(after)),
-    startsLate: Boolean(from) && from !== "start",
-  };
-}
+export const LISTS = { messageActions, toPosition, loadCalls };
 
 /** The one reader of messages. */
-function openReader<T>(
+export function openReader<T>(
   remuda: Remuda,
   lane: string,
   options: MessagesOptions<T> | undefined,

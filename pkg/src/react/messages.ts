@@ -135,9 +135,10 @@ class View<T> {
       if (!signal.aborted) this.#show();
     };
     try {
-      const plan = await remuda.lists.planList(remuda, this.lane, this.options);
+      const calls = await remuda.lists.loadCalls();
       if (signal.aborted) return;
-      const entries = new remuda.lists.Conversation(remuda, plan, () => drawSoon(remuda, show));
+      const plan = calls.planList(remuda, this.lane, this.options);
+      const entries = new calls.Conversation(remuda, plan, () => drawSoon(remuda, show));
       this.#open = { entries, signal, changed };
       signal.addEventListener("abort", () => entries.stop());
       const unwatch = remuda.statuses.watch(null, () => remuda.hasLostUser && this.#show());

@@ -1,4 +1,4 @@
-/** The bodies of `MessageActions`, and the other code of conversations that a plain list does not need. */
+/** The bodies of `MessageActions`, and the code of lists. Neither a first text nor a loop needs them. */
 import { type Abortable, abortable } from "../../common/abort.js";
 import { invalid } from "../../common/arguments.js";
 import { companionOf } from "../../common/companion.js";
@@ -7,23 +7,20 @@ import { isReaction, MAX_REACTION_LENGTH, type Target } from "../change.js";
 import type { Erasure } from "../erasure-types.js";
 import { encodeData, type Message } from "../message.js";
 import { toPosition } from "../message-range.js";
-import { conversationPlan, listPlan, type MessagesOptions } from "../messages.js";
 import type { Remuda } from "../remuda.js";
 import type { AppendTicket } from "../ticket.js";
 import type { ListedMessage } from "../unsent.js";
 import type { Chat, MessageRef } from "./actions.js";
 import { hasSigner } from "./changes.js";
-import { Conversation, type ConversationPlan } from "./conversation.js";
+import { Conversation } from "./conversation.js";
 import { notAuthor, offlineError, viewerError } from "./errors.js";
-import { Surroundings } from "./surroundings.js";
+import { planList } from "./plans.js";
 
 export { dismiss } from "../dismiss.js";
 export { findErased } from "../erased-positions.js";
 export { readChanges } from "./change-loop.js";
 export { findRecord } from "./stretches.js";
-
-/** A list around a position starts with this many messages on each side, and follows as many of the latest. */
-const AROUND = 25;
+export { Conversation, planList };
 
 export async function edit<T>(
   chat: Chat<T>,
@@ -66,7 +63,7 @@ export async function get<T>(
   options: Abortable = {},
 ): Promise<ListedMessage<T> | null> {
   const position = toPosition("position", given, remuda.session);
-  const plan = aroundPlan(remuda, lane, { ...(parse && { parse }), onSkip: () => undefined, around: position }, 0);
+  const plan = planList(remuda, lane, { ...(parse && { parse }), onSkip: () => undefined, around: position }, 0);
   let check = (): void => undefined;
   /** Whether the device has stored nothing of the lane. */
   let isEmpty = false;
@@ -92,23 +89,6 @@ export async function get<T>(
     unwatch();
     list.stop();
   });
-}
-
-/** `count` is the number of messages on each side of `around`. */
-export function aroundPlan<T>(
-  remuda: Remuda,
-  lane: string,
-  { around, ...options }: MessagesOptions<T>,
-  count = AROUND,
-): ConversationPlan<T> {
-  const { from, after, through, parse } = options;
-  if (from || after || through) throw invalid("around", "passed without `from`, `after` and `through`", around);
-  const position = toPosition("around", around, remuda.session);
-  const latest = listPlan(remuda, lane, { ...options, from: { last: AROUND } });
-  return {
-    ...conversationPlan(remuda, lane, options),
-    open: (changed, skipped) => new Surroundings(remuda, latest, { position, count, parse }, changed, skipped),
-  };
 }
 
 async function append({ remuda, lane }: Chat<unknown>, payload: string, { signal }: Abortable): Promise<AppendTicket> {

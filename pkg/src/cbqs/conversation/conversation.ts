@@ -41,7 +41,6 @@ export interface ConversationPlan<T> {
 }
 
 export class Conversation<T> {
-  readonly skipped: Skipped[] = [];
   #messages: Source<T>;
   #companion: MessageList<Change> | undefined;
   readonly #changes: Changes<T>;
@@ -68,6 +67,7 @@ export class Conversation<T> {
     private readonly remuda: Remuda,
     private readonly plan: ConversationPlan<T>,
     private readonly changed: () => void,
+    readonly skipped: Skipped[] = [],
   ) {
     this.#changes = new Changes(plan.parse);
     this.#messages = plan.open(this.#update, this.skipped);
