@@ -1,4 +1,4 @@
-/** Searches a successor stream for the copies of uncertain appends. `crate/remuda/src/succession/search.rs` has the rules. */
+/** Searches a stream for the copies of uncertain appends. `crate/remuda/src/succession/search.rs` has the rules. */
 
 import type { CopySearch, SearchResult } from "../cbqs/held.js";
 import type { Port } from "../cbqs/port.js";

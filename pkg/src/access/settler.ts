@@ -3,7 +3,7 @@
  * A fresh answer gives a page its verdict. Every later step can be repeated, so tabs need no lock that a frozen one could keep.
  */
 
-import type { HeldAction, HeldEntry } from "../cbqs/held.js";
+import type { HeldAction, HeldEntry, SearchResult } from "../cbqs/held.js";
 import type { Remuda } from "../cbqs/remuda.js";
 import type { Changes } from "../cbqs/session.js";
 import { limited } from "../common/scheduling.js";
@@ -14,6 +14,7 @@ import { countWork, type ListedWork, listWork, settleWork } from "../unsent/inde
 import type { Moved } from "../unsent/work.js";
 import type { AccessCache } from "./cache.js";
 import { isAuthor } from "./disputes.js";
+import { findCopies } from "./find-copies.js";
 import { type HeldPage, isSetAside, type ListedPage } from "./held-pages.js";
 import type { AccessAnswer, AccessOptions } from "./types.js";
 
@@ -29,8 +30,6 @@ export interface Settling {
 
 /** The part of a client on a successor stream. */
 export interface Succession extends Moved {
-  /** Looks for the copies of the uncertain ones, and settles again when a search has ended. */
-  startSearches(entries: HeldEntry[]): void;
   /** Gives the work of earlier streams the lanes of this one. */
   renameLanes(work: ListedWork[]): Promise<unknown>;
   /** Moves the work of earlier streams that is no longer held. */
@@ -48,6 +47,10 @@ export class Settler {
   succession: Succession | undefined;
   /** The answers for the endpoint's earlier streams. */
   formers: AccessAnswer[] = [];
+  /** The results of the searches for uncertain entries. */
+  readonly #found = new Map<bigint, SearchResult["found"]>();
+  /** The lanes whose search is running. */
+  readonly #searchedLanes = new Set<string>();
   /** The pages whose author a fresh answer has left unknown. */
   readonly #disputed = new Set<string>();
   /** Open pages whose changes so far are the user's. That is not stored, because another user may make the next ones. */
@@ -163,14 +166,33 @@ export class Settler {
       await this.#forEachStream(earlier, (client, some) => settleWork(client, { pages: namesOf(some), actionOf }));
       // The next start tries again, so a failure must not hold back the work of this stream.
       if (earlier.some(isReleased)) await succession?.carryReleased().catch(this.settling.report);
-      await settleWork(remuda, { pages: namesOf(own), actionOf, hasAllKeys, moved: succession });
+      await settleWork(remuda, { pages: namesOf(own), actionOf, hasAllKeys, found: this.#found, moved: succession });
     } finally {
       if (pages.some(isReleased)) remuda.dispatchEvent(new Event("settled"));
     }
     const held = await heldEntries(remuda);
-    succession?.startSearches(held);
+    this.#startSearches(held);
     await this.#deleteSettled(pages, held);
     await this.#adoptPages(held.filter(({ hold }) => hold.page && pages.every(({ page }) => page !== hold.page)));
+  }
+
+  /** An entry can be uncertain after a change of the stream, or of the device's key. */
+  #startSearches(held: HeldEntry[]): void {
+    const { answer, options, report } = this.settling;
+    if (options.offline) return;
+    for (const { entry, hold, lane } of held) {
+      const isUncertain = hold.reason === "uncertain" && hold.streamId === answer.streamId && !this.#found.has(entry);
+      if (isUncertain && !this.#searchedLanes.has(lane)) this.#search(lane).catch(report);
+    }
+  }
+
+  async #search(lane: string): Promise<void> {
+    const { remuda, answer } = this.settling;
+    this.#searchedLanes.add(lane);
+    const searching = findCopies(remuda, lane, answer, this.formers.at(-1));
+    const results = await searching.finally(() => this.#searchedLanes.delete(lane));
+    for (const { entry, found } of results) this.#found.set(entry, found);
+    await this.apply();
   }
 
   async #deleteSettled(pages: ListedPage[], held: HeldEntry[]): Promise<void> {

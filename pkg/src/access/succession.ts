@@ -1,6 +1,6 @@
 /** Brings the unsent work of earlier streams to the one that verifiably succeeds them. */
 
-import type { FormerStream, HeldEntry, SearchResult } from "../cbqs/held.js";
+import type { FormerStream, HeldEntry } from "../cbqs/held.js";
 import type { Port } from "../cbqs/port.js";
 import { RemudaError } from "../common/error.js";
 import { RowStore } from "../documents/row-store.js";
@@ -17,7 +17,6 @@ import {
 import type { ListedWork } from "../unsent/index.js";
 import { AccessCache, oldestFirst } from "./cache.js";
 import { carrySent } from "./carry-sent.js";
-import { findCopies } from "./find-copies.js";
 import { appendedLanes, formerStream, successorLane, successorNonce } from "./former-stream.js";
 import { DERIVED, derivedNonce, laneId } from "./lineage.js";
 import type { Moves } from "./place-map.js";
@@ -32,9 +31,6 @@ export interface Earlier {
 }
 
 export class Successor implements Succession {
-  readonly found = new Map<bigint, SearchResult["found"]>();
-  /** The lanes whose search is running. */
-  readonly #searchedLanes = new Set<string>();
   readonly #settling: Settling;
   readonly #verified: FormerAnswer[];
 
@@ -93,23 +89,6 @@ export class Successor implements Succession {
       if (old) formers.push(await formerStream(remuda, old, answer));
     }
     return formers;
-  }
-
-  startSearches(entries: HeldEntry[]): void {
-    const { answer, report } = this.#settling;
-    for (const { entry, hold, lane } of entries) {
-      const isUncertain = hold.reason === "uncertain" && hold.streamId === answer.streamId && !this.found.has(entry);
-      if (isUncertain && !this.#searchedLanes.has(lane)) this.#search(lane).catch(report);
-    }
-  }
-
-  async #search(lane: string): Promise<void> {
-    const { remuda, answer } = this.#settling;
-    this.#searchedLanes.add(lane);
-    const searching = findCopies(remuda, lane, answer, this.earlier.at(-1)?.old);
-    const results = await searching.finally(() => this.#searchedLanes.delete(lane));
-    for (const { entry, found } of results) this.found.set(entry, found);
-    await this.settler.apply();
   }
 
   /** A client of another endpoint may have verified the succession, and taken the outbox over. */

@@ -48,14 +48,14 @@ export const appends: WorkStore<AppendWork> = {
   },
 
   /** One transaction applies all verdicts. It also releases the entries that need none. */
-  async settle(remuda, { actionOf, hasAllKeys, moved }) {
+  async settle(remuda, { actionOf, hasAllKeys, found, moved }) {
     const entries = await heldEntries(remuda);
     if (entries.length === 0) return;
     const verdicts = entries.map(({ entry, messageId, hold }) => ({
       entry,
       messageId,
       action: hold.page ? actionOf(hold.page) : undefined,
-      found: moved?.found.get(entry),
+      found: found?.get(entry),
     }));
     const port: Port<"decideHeld"> = remuda.port;
     await port.call("decideHeld", [{ verdicts, hasAllKeys, formers: await moved?.formersOf(entries) }]);

@@ -39,13 +39,13 @@ export interface Verdicts {
   actionOf(page: string): HeldAction;
   /** The endpoint has just given this client its keys, so a missing one will not come. */
   hasAllKeys?: boolean;
+  /** By entry, the results of the searches for a copy that have ended. */
+  found?: ReadonlyMap<bigint, SearchResult["found"]>;
   moved?: Moved | undefined;
 }
 
 /** What a client on a successor stream knows about the outbox entries of earlier streams. */
 export interface Moved {
-  /** By entry, the results of the searches for a copy that have ended. */
-  readonly found: ReadonlyMap<bigint, SearchResult["found"]>;
   /** The earlier streams for which these entries are still sealed. */
   formersOf(entries: HeldEntry[]): Promise<FormerStream[]>;
 }
