@@ -112,6 +112,39 @@ test("the rows of a page of release 0.6.0 are imported while it is still open", 
   expect(await user.read()).toEqual(["Online.", "early", "new"]);
 });
 
+test("the unconfirmed changes of release 0.4.0 are set aside for another user, until their own claims them", async (world) => {
+  const user = await BrowserUser.start(world);
+  const { team, device } = user;
+  // That release noted in the cached answer from when, and after which outbox entry, its changes were unconfirmed.
+  let mark = { unconfirmed: [Math.floor(world.now), 1] };
+  world.network.wrap(team.url, (server) => ({
+    async fetch(request, from) {
+      const response = await server.fetch(request, from);
+      return Response.json({ ...(await response.json()), ...mark }, response);
+    },
+  }));
+  const old = await user.open();
+  await world.sleep(1_000);
+  device.setOnline(false);
+  await world.sleep(1_000);
+  await old.remuda.append({ lane: "chat", payload: "unsent" });
+  await old.page.type(" Unsent.").whenStored();
+  await world.sleep(1_000);
+  await old.tab.close();
+  mark = undefined;
+  device.setOnline(true);
+  const questions = [];
+  for (const name of ["bob", "alice"]) {
+    expect(await user.read()).toEqual(["Online."]);
+    device.cookie = team.signIn(name);
+    const { tab } = await user.open({ onDisputed: (changes) => questions.push(changes) > 0 });
+    await world.sleep(10_000);
+    await tab.close();
+  }
+  expect(questions).toMatchObject([{ appends: 1, documents: 1 }]);
+  expect(await user.read()).toEqual(["Online. Unsent.", "unsent"]);
+});
+
 test("the rows of release 0.6.0 whose page is unknown are sent only if the user claims them", async (world) => {
   const user = await BrowserUser.start(world);
   const old = await user.open();
