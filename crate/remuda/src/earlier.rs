@@ -58,10 +58,25 @@ impl Client {
     /// `client/no-session`, also before the subscription has a position; `client/range-read` or
     /// `client/no-range-reads`; `client/unexplained-gap`; a `verify/…` or `protocol/…`; a `store/…`.
     pub async fn load_earlier(&self, key: PositionKey, spec: &SubscriptionSpec, count: u32) -> Result<bool, Failure> {
-        let mut outcome = self.load_earlier_with_evidence(key, spec, count).await;
+        self.load_before(key, spec, None, count).await
+    }
+
+    /// As [`Self::load_earlier`]. With a `hole`, as [`Self::fill_hole`].
+    pub(crate) async fn load_before(
+        &self,
+        key: PositionKey,
+        spec: &SubscriptionSpec,
+        hole: Option<u64>,
+        count: u32,
+    ) -> Result<bool, Failure> {
+        let load = async || match hole {
+            Some(number) => self.fill_hole(key, spec, number, count).await.map(|()| true),
+            None => self.load_earlier_with_evidence(key, spec, count).await,
+        };
+        let mut outcome = load().await;
         // The first records may have expired since the owner's last answer.
         if outcome.as_ref().is_err_and(|it| it.failure.code == "client/unexplained-gap") && self.renew_grant().await? {
-            outcome = self.load_earlier_with_evidence(key, spec, count).await;
+            outcome = load().await;
         }
         outcome.map_err(|finding| finding.failure)
     }

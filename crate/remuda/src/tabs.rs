@@ -52,7 +52,7 @@ pub struct Tab {
     /// The subscriptions of this tab.
     wishes: RefCell<BTreeMap<PositionKey, Wish>>,
     /// The unanswered calls of [`Self::load_earlier`].
-    loads: RefCell<BTreeMap<Bytes32, (Earlier, Answer)>>,
+    loads: RefCell<BTreeMap<Bytes32, (Request, Answer)>>,
     /// Present while this tab runs the network.
     term: RefCell<Option<Term>>,
     following: Following,
@@ -183,22 +183,34 @@ impl Tab {
     fn subscribe(self: &Rc<Self>, spec: &SubscriptionSpec, start: Start) {
         let wish = Wish { spec: spec.clone(), start };
         self.wishes.borrow_mut().insert(self.key_of(&wish), wish.clone());
-        self.request(Request::Subscribe(wish));
+        self.requests_for(wish).for_each(|request| self.request(request));
+    }
+
+    /// A list that has caught up gets every later record, because the user may be looking at the earlier ones.
+    fn requests_for(&self, wish: Wish) -> impl Iterator<Item = Request> + use<> {
+        let key = self.key_of(&wish);
+        let progress = self.progress.borrow();
+        let may_leap = progress.readings.get(&key).is_some_and(|it| it.may_leap && !it.position.is_caught_up);
+        may_leap.then_some(Request::MayLeap(key)).into_iter().chain([Request::Subscribe(wish)])
     }
 
     pub fn key_of(&self, Wish { spec, start }: &Wish) -> PositionKey {
         start.key(spec, spec.key(&self.client.context, &self.client.stream_id))
     }
 
-    /// As [`Client::load_earlier`], in whichever tab leads.
-    pub async fn load_earlier(self: &Rc<Self>, earlier: Earlier) -> Result<bool, Failure> {
+    /// As [`Client::load_earlier`], in whichever tab leads. With a `hole`, it stores the last records of that.
+    pub async fn load_earlier(self: &Rc<Self>, earlier: Earlier, hole: Option<u64>) -> Result<bool, Failure> {
         self.progress.borrow().ended.clone().map_or(Ok(()), Err)?;
         if !self.following.is_expecting_leader() {
             return Err(Failure::no_session());
         }
         let (id, (answer, answered)) = (Bytes32(random()?), oneshot::channel());
-        self.loads.borrow_mut().insert(id, (earlier.clone(), answer));
-        self.request(Request::LoadEarlier(id, earlier));
+        let request = match hole {
+            Some(hole) => Request::FillHole(id, earlier, hole),
+            None => Request::LoadEarlier(id, earlier),
+        };
+        self.loads.borrow_mut().insert(id, (request.clone(), answer));
+        self.request(request);
         answered.await.unwrap_or_else(|_| Err(self.ended()))
     }
 
@@ -247,8 +259,8 @@ impl Tab {
     /// Repeats this tab's requests to a new leader, which may be this tab. The last one may have ended before it reported.
     fn meet_leader(self: &Rc<Self>) {
         let mut requests = vec![Request::Ping];
-        requests.extend(self.wishes.borrow().values().cloned().map(Request::Subscribe));
-        requests.extend(self.loads.borrow().iter().map(|(id, (it, _))| Request::LoadEarlier(*id, it.clone())));
+        requests.extend(self.wishes.borrow().values().cloned().flat_map(|wish| self.requests_for(wish)));
+        requests.extend(self.loads.borrow().values().map(|(request, _)| request.clone()));
         requests.push(Request::Enqueued);
         self.relay.borrow().lane_nonces().iter().for_each(|nonce| self.ask_others(Request::Lane(*nonce)));
         requests.into_iter().for_each(|request| self.request(request));

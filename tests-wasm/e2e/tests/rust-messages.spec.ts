@@ -49,6 +49,53 @@ for (const kind of ["standard", "fast"])
     await lists(page, [...byBob(1, 200), "alice: mine", "bob: 201", "alice: again"]);
   });
 
+/** Counts the bytes of a page's range reads. */
+function meterRanges(page: Page): () => Promise<number> {
+  const sizes: Promise<number>[] = [];
+  page.on("requestfinished", (request) => {
+    if (/\/ranges?(\?|$)/.test(request.url())) sizes.push(request.sizes().then((it) => it.responseBodySize));
+  });
+  return async () => (await Promise.all(sizes.splice(0))).reduce((sum, size) => sum + size, 0);
+}
+
+for (const kind of ["standard", "fast"])
+  test(`neither a returning chat nor an old range of a ${kind} stream downloads the other messages`, async ({
+    programs,
+    context,
+  }) => {
+    const team = await startHosted(programs, { ...PRIVATE, class: kind, config: { fastBatchMaxRecords: 5 } });
+    const bobs = await fill(team, 5);
+    const page = await visit(context, team);
+    await open(page, 10);
+    await page.goto("about:blank");
+    const tickets = await Promise.all(numbers(6, 1_000).map((number) => bobs.append(`${number}`)));
+    const positions = await Promise.all(tickets.map(async ({ durable }) => (await durable).position));
+    const downloaded = meterRanges(page);
+    await open(await load(page, team.url), 10);
+    await expect.poll(() => page.evaluate(() => chat.lines().slice(-10))).toEqual(byBob(991, 1_000));
+    const latest = await downloaded();
+
+    const second = await load(await context.newPage(), team.url);
+    await open(second, 10);
+    await earlier(second, 2_000);
+    await lists(second, byBob(1, 1_000));
+    await earlier(page, 2_000);
+    await lists(page, byBob(1, 1_000));
+    expect(await page.evaluate(() => chat.skipped())).toEqual([]);
+    const whole = await downloaded();
+    expect(latest).toBeLessThan(whole / 4);
+
+    const newcomer = await visit(await programs.own(context.browser().newContext()), team, "eve");
+    const fetched = meterRanges(newcomer);
+    const openRange = async ([after, through]: string[]) => {
+      window.app = await rust.App.connect(false);
+      window.chat = await app.after("chat", after, through);
+    };
+    await newcomer.evaluate(openRange, [positions[4], positions[7]]);
+    await lists(newcomer, byBob(11, 13));
+    expect(await fetched()).toBeLessThan(whole / 4);
+  });
+
 test("a chat leaves out retries, other types and erased messages", async ({ programs, context }) => {
   const team = await startHosted(programs, PRIVATE);
   const page = await visit(context, team);

@@ -60,6 +60,8 @@ pub struct Reading {
     pub readers: usize,
     /// False while its readers want only the stored items.
     pub is_subscribed: bool,
+    /// Whether its latest reader wants only the latest records.
+    pub may_leap: bool,
     pub position: Position,
     pub failure: Option<Failure>,
     pub waiters: Waiters,
@@ -72,6 +74,7 @@ impl Reading {
             start,
             readers: 0,
             is_subscribed: false,
+            may_leap: false,
             position: Position::default(),
             failure: None,
             waiters: Waiters::default(),

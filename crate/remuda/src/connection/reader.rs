@@ -30,7 +30,7 @@ impl Remuda {
     pub(crate) fn reader(&self, spec: SubscriptionSpec, start: Start, after: u64) -> Reader {
         let reader = self.stored_reader(spec, start, after);
         let (spec, start) = reader.reading(|it| {
-            (it.failure, it.is_subscribed) = (None, true);
+            (it.failure, it.is_subscribed, it.may_leap) = (None, true, false);
             (it.spec.clone(), it.start)
         });
         let is_default = start == Start::default_of(&spec);
@@ -145,11 +145,19 @@ impl Reader {
         }
     }
 
-    /// Stores one earlier range, as [`crate::Client::load_earlier`] does.
+    /// Lets the subscription leave a hole in place of many missed records. Call it directly after [`Remuda::reader`].
+    #[cfg(feature = "access")]
+    pub fn allow_leap(&self) {
+        // A hole hides the erasure orders in it. Only an owner's facts announce them otherwise.
+        let has_facts = self.remuda.member().is_some_and(|member| member.source.answer().facts.is_some());
+        self.reading(|it| it.may_leap = has_facts);
+    }
+
+    /// Stores one earlier range, or the last records of a hole.
     #[cfg_attr(not(feature = "access"), allow(dead_code, reason = "for message lists"))]
-    pub async fn load_earlier(&self, count: u32) -> Result<bool, Failure> {
+    pub async fn load_earlier(&self, hole: Option<u64>, count: u32) -> Result<bool, Failure> {
         let wish = self.reading(|it| Wish { spec: it.spec.clone(), start: it.start });
-        let loaded = self.remuda.0.tab.load_earlier(Earlier { wish, count }).await;
+        let loaded = self.remuda.0.tab.load_earlier(Earlier { wish, count }, hole).await;
         self.renewed().await;
         loaded.map_err(|failure| self.remuda.ended().unwrap_or(failure))
     }

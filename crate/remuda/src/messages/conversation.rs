@@ -90,6 +90,10 @@ impl<T: DeserializeOwned + 'static> Conversation<T> {
             shown_from: Cell::new(None),
             paging: Turns::default(),
         });
+        let is_bounded = plan.around.is_some() || plan.range.after.is_some() || plan.range.through.is_some();
+        if plan.last.is_some() && !is_bounded {
+            list.messages.allow_leap();
+        }
         list.messages.list.borrow_mut().range = plan.range;
         let mut is_stored = list.messages.open().await?;
         if let Some(around) = plan.around {
@@ -335,6 +339,7 @@ impl<T: DeserializeOwned> Conversation<T> {
             return Ok(companion);
         }
         let new = Follower::new(&self.remuda, companion_of(&self.lane_id), Some(LATEST_CHANGES), &self.signal)?;
+        new.allow_leap();
         Ok(self.companion.get_or_init(|| new))
     }
 

@@ -5,8 +5,8 @@ use std::pin::pin;
 use std::rc::Rc;
 
 use futures_util::future::{select, try_join3};
-use remuda_client::OpenedPayload;
-use remuda_position::{Boundary, PositionKey, Store};
+use remuda_client::{Finding, OpenedPayload};
+use remuda_position::{Boundary, PositionKey, Store, StoredItem};
 use remuda_web::network::Pause;
 use remuda_wire::range::StreamPoint;
 use remuda_wire::{Bytes32, Remedy};
@@ -19,10 +19,13 @@ use super::Skip;
 use crate::authors::Patience;
 use crate::connection::reader::Reader;
 use crate::turns::Turns;
-use crate::{ErrorKind, Failure, ReadItem, Remuda, Start, SubscriptionSpec};
+use crate::{ErrorKind, Failure, Lack, ReadItem, Remuda, Start, SubscriptionSpec};
 
 /// The most records that one request for earlier ones may ask for.
 const MAX_PAGE: usize = 1_024;
+
+/// A list that needs every record of a hole loads this many at a time.
+const FILLED_RECORDS: u32 = 2_048;
 
 /// The start of a list after a position. Each earlier page is twice as long as the last.
 pub const NEAR_END: u32 = 16;
@@ -50,6 +53,10 @@ pub struct Follower<T> {
     oldest: Cell<i64>,
     /// Whether it has read the oldest retained item.
     has_oldest: Cell<bool>,
+    /// The hole that precedes the oldest item.
+    hole: Cell<Option<u64>>,
+    /// Whether it starts again after a hole that it meets before it has caught up.
+    may_leap: Cell<bool>,
     /// The items that were read while the device lacked their certificates.
     unchecked: RefCell<Vec<(PositionKey, u64)>>,
     paging: Turns,
@@ -67,11 +74,16 @@ impl<T: DeserializeOwned> Follower<T> {
 
     /// One look at the latest messages. It reports none of the records that it skips.
     pub fn glance(remuda: &Remuda, lane_id: Bytes32, last: u32, origin: Origin) -> Result<Self, Failure> {
-        let open = match origin {
-            Origin::Store => Remuda::stored_reader,
-            Origin::Provider => Remuda::reader,
-        };
-        Self::with(remuda, lane_id, Some(last), None, open)
+        match origin {
+            Origin::Store => Self::with(remuda, lane_id, Some(last), None, Remuda::stored_reader),
+            Origin::Provider => Self::with(remuda, lane_id, Some(last), None, Remuda::reader).inspect(Self::allow_leap),
+        }
+    }
+
+    /// A returning device then downloads only the latest messages. Call it before the first wait.
+    pub fn allow_leap(&self) {
+        self.may_leap.set(true);
+        self.reader.allow_leap();
     }
 
     fn with(
@@ -93,6 +105,8 @@ impl<T: DeserializeOwned> Follower<T> {
             newest: Cell::new(last.is_none().then_some(0)),
             oldest: Cell::new(1),
             has_oldest: Cell::new(false),
+            hole: Cell::new(None),
+            may_leap: Cell::new(false),
             unchecked: RefCell::default(),
             paging: Turns::default(),
             has_earlier: Cell::new(last.is_some()),
@@ -255,7 +269,16 @@ impl<T: DeserializeOwned> Follower<T> {
             self.start().await?;
         }
         while let Some(after) = self.newest.get() {
-            let page = self.read(after).await?;
+            let mut page = self.read(after).await?;
+            let hole = page.iter().position(|item| item.stored.is_hole());
+            if hole == Some(0) {
+                match self.pass_hole(page[0].number).await {
+                    Err(delay) if may_pass(&delay) => return failure.map_or(Ok(()), Err),
+                    outcome => outcome?,
+                }
+                continue;
+            }
+            page.truncate(hole.unwrap_or(usize::MAX));
             let Some(last) = page.last() else { break };
             self.newest.set(Some(last.number));
             page.iter().for_each(|item| self.list.borrow_mut().add(item, End::Newest));
@@ -266,6 +289,20 @@ impl<T: DeserializeOwned> Follower<T> {
             self.changed();
         }
         failure.map_or(Ok(()), Err)
+    }
+
+    /// Continues after the hole with this number, or stores more of its records.
+    async fn pass_hole(&self, number: u64) -> Result<(), Failure> {
+        if !self.may_leap.get() || self.is_caught_up.get() {
+            return self.reader.load_earlier(Some(number), FILLED_RECORDS).await.map(drop);
+        }
+        let _turn = self.paging.take().await;
+        self.list.borrow_mut().leap();
+        self.newest.set(Some(number));
+        self.oldest.set(number.cast_signed() + 1);
+        self.has_oldest.set(false);
+        self.has_earlier.set(true);
+        Ok(())
     }
 
     /// Starts a list of the latest messages at the end of the stored items.
@@ -298,6 +335,10 @@ impl<T: DeserializeOwned> Follower<T> {
     }
 
     async fn reach_start(&self, first_page: usize) -> Result<bool, Failure> {
+        match self.add_stretch().await {
+            Err(failure) if may_pass(&failure) => return Ok(false),
+            outcome => outcome?,
+        }
         for count in page_sizes(first_page).take_while(|_| self.has_earlier.get()) {
             match self.load_earlier(count).await {
                 Err(failure) if may_pass(&failure) => return Ok(false),
@@ -308,6 +349,36 @@ impl<T: DeserializeOwned> Follower<T> {
             self.list.borrow_mut().note_gap();
         }
         Ok(true)
+    }
+
+    /// Reads a range that ends before the stored records by itself. It adds nothing unless it gets the whole range.
+    async fn add_stretch(&self) -> Result<(), Failure> {
+        let (client, lineage) = (self.remuda.client(), self.remuda.lineage());
+        let range = self.list.borrow().range.clone();
+        let place_of = |position: &String| lineage.end_of(position).map(place_before_point);
+        let places = range.after.as_ref().and_then(place_of).zip(range.through.as_ref().and_then(place_of));
+        let Some((first, last)) = places.filter(|_| !range.has_start()) else { return Ok(()) };
+        let stretch = client.read_stretch(self.reader.key, &self.remuda.spec(&self.lanes)?, first, last, 0).await;
+        let Some(stretch) = stretch.or_else(none_if_expired)? else { return Ok(()) };
+        let mut records = self.open_stretch(stretch).await?;
+        records.retain(|it| it.end() > Some(first) && it.end() <= Some(last.next()));
+        let position_of = |record: Option<&ReadItem>| lineage.position_of(record?);
+        let is_whole = position_of(records.first()) == range.after && position_of(records.last()) == range.through;
+        // An unchecked record is judged again, and must be stored for that.
+        if is_whole && !records.iter().any(ReadItem::is_unchecked) {
+            records.iter().rev().for_each(|item| self.list.borrow_mut().add(item, End::Oldest));
+        }
+        Ok(())
+    }
+
+    /// Decrypts and judges records that are not stored.
+    pub async fn open_stretch(&self, stretch: Vec<StoredItem>) -> Result<Vec<ReadItem>, Failure> {
+        let client = self.remuda.client();
+        let records = client.open_stretch(stretch.clone()).await?;
+        if self.renews_keys(records.iter()).await? {
+            return client.open_stretch(stretch).await;
+        }
+        Ok(records)
     }
 
     fn has_after(&self) -> bool {
@@ -328,7 +399,8 @@ impl<T: DeserializeOwned> Follower<T> {
         let mut least = 0;
         while *added < count && !self.is_whole() {
             let records = (count - *added).max(least).min(MAX_PAGE);
-            let has_more = self.reader.load_earlier(u32::try_from(records).unwrap_or(u32::MAX)).await?;
+            let has_more =
+                self.reader.load_earlier(self.hole.get(), u32::try_from(records).unwrap_or(u32::MAX)).await?;
             let found = self.add_stored(count - *added).await?;
             *added += found;
             least = if found == 0 { 2 * records } else { 0 };
@@ -368,6 +440,10 @@ impl<T: DeserializeOwned> Follower<T> {
             self.note_unchecked(if *number > 0 { self.reader.key } else { self.reader.key.earlier() }, item);
         }
         self.has_oldest.set(found.is_whole(count));
+        self.hole.set(match found.lack {
+            Some(Lack::Hole(number)) => Some(number),
+            _ => None,
+        });
         Ok(found.items)
     }
 
@@ -383,7 +459,7 @@ impl<T: DeserializeOwned> Follower<T> {
     }
 
     /// A record can overtake its key, which then comes with the next grant. Returns whether it has asked for one.
-    pub async fn renews_keys(&self, items: impl Iterator<Item = &ReadItem>) -> Result<bool, Failure> {
+    async fn renews_keys(&self, items: impl Iterator<Item = &ReadItem>) -> Result<bool, Failure> {
         let client = self.remuda.client();
         let newest_key = client.keyring().and_then(|keyring| keyring.generations().next_back());
         let sealed = items.filter(|item| item.opened == OpenedPayload::Sealed).filter_map(ReadItem::record);
@@ -424,6 +500,16 @@ impl<T: DeserializeOwned> Follower<T> {
         reports.into_iter().filter(|_| self.is_shown).for_each(|failure| self.remuda.link().report(failure));
         self.signal.raise();
     }
+}
+
+/// The place of the record before a point.
+pub fn place_before_point(end: StreamPoint) -> StreamPoint {
+    StreamPoint { next_sequence: end.next_sequence.saturating_sub(1), ..end }
+}
+
+/// Paging backwards explains expired records.
+fn none_if_expired<T>(Finding { failure, .. }: Finding) -> Result<Option<T>, Failure> {
+    (failure.code == "client/unexplained-gap").then_some(None).ok_or(failure)
 }
 
 fn page_sizes(first: usize) -> impl Iterator<Item = usize> {

@@ -197,12 +197,22 @@ impl<T: DeserializeOwned> List<T> {
         let position = is_bounded.then(|| self.lineage.position_of(item)).flatten();
         let fit = self.range.fit(position.as_deref(), end);
         if fit.is_first {
-            self.read.clear();
-            self.authors.clear();
-            self.skipped.clear();
-            (self.ends_with_entry, self.leading_hidden) = (None, None);
+            self.clear();
         }
         fit.is_within
+    }
+
+    fn clear(&mut self) {
+        self.read.clear();
+        self.authors.clear();
+        self.skipped.clear();
+        (self.ends_with_entry, self.leading_hidden) = (None, None);
+    }
+
+    /// Starts again after a hole, as on a new device.
+    pub fn leap(&mut self) {
+        self.clear();
+        self.first_place = None;
     }
 
     /// The retained history has ended before the start of the range.

@@ -47,6 +47,8 @@ struct Choice {
 
 impl<T> MessagesRequest<T> {
     /// Starts with the latest `count` messages, from 1 to 10,000. A later visit starts with the latest stored ones.
+    ///
+    /// A device that has missed many then downloads only the latest. [`Messages::load_earlier`] fetches the others.
     pub fn last(mut self, count: u32) -> Self {
         self.choice.last = Some(count);
         self
@@ -54,7 +56,8 @@ impl<T> MessagesRequest<T> {
 
     /// Starts after the message at a position, also after a recovery. It has them all once [`Messages::is_caught_up`].
     ///
-    /// The device downloads the lane from there on. If that message has expired, [`Messages::skipped`] has a gap.
+    /// The device downloads the lane from there on, or only through the position of [`Self::through`].
+    /// If that message has expired, [`Messages::skipped`] has a gap.
     pub fn after(mut self, position: &str) -> Self {
         self.choice.after = Some(position.to_owned());
         self

@@ -10,7 +10,7 @@ use remuda_wire::Bytes32;
 use serde::de::DeserializeOwned;
 use serde_json::{json, Value};
 
-use super::follow::Follower;
+use super::follow::{place_before_point, Follower};
 use super::list::{End, List};
 use super::position::no_message;
 use crate::authors::place_before;
@@ -128,14 +128,11 @@ impl<T: DeserializeOwned> Surroundings<T> {
         count: usize,
     ) -> Result<Vec<ReadItem>, Failure> {
         let (client, spec) = (self.remuda.client(), self.remuda.spec(&latest.lanes)?);
-        let last = StreamPoint { next_sequence: end.next_sequence.saturating_sub(1), ..end };
+        let last = place_before_point(end);
         let (key, least) = (self.remuda.key_of(&spec, Start::First), u32::try_from(count).unwrap_or(u32::MAX));
         let stretch = client.read_stretch(key, &spec, start, last, least).await.map_err(|finding| finding.failure)?;
         let stretch = stretch.ok_or_else(|| store_failure("its pages do not reach the wanted records"))?;
-        let mut records = client.open_stretch(stretch.clone()).await?;
-        if latest.renews_keys(records.iter()).await? {
-            records = client.open_stretch(stretch).await?;
-        }
+        let mut records = latest.open_stretch(stretch).await?;
         records.retain(|it| it.end().is_some_and(|own| own <= end));
         let earlier = records.partition_point(|it| it.end() <= Some(start));
         Ok(records.split_off(earlier.min(records.len().saturating_sub(count))))

@@ -6,6 +6,7 @@ use std::rc::Rc;
 
 use remuda_client::Event;
 use remuda_position::{Fence, PositionKey, StoreError};
+use remuda_web::driver::Queued;
 use remuda_web::locks;
 use remuda_wire::Bytes32;
 use wasm_bindgen_futures::spawn_local;
@@ -26,7 +27,9 @@ pub struct Term {
     /// The subscriptions of each tab that has asked for anything.
     followers: BTreeMap<TabId, BTreeSet<PositionKey>>,
     /// The calls of `load_earlier` that wait for the first session.
-    early_loads: Vec<(Bytes32, Earlier)>,
+    early_loads: Vec<(Bytes32, Earlier, Option<u64>)>,
+    /// The keys of [`Request::MayLeap`], until their subscription is requested.
+    leaping: BTreeSet<PositionKey>,
     /// Whether the first attempt to open a session has ended.
     has_tried: bool,
     tasks: Tasks,
@@ -100,8 +103,8 @@ impl Tab {
         let Some(mut term) = self.term().filter(|term| is_due(term)) else { return };
         term.has_tried = true;
         self.relay.borrow_mut().release();
-        for (id, earlier) in std::mem::take(&mut term.early_loads) {
-            term.tasks.spawn(Rc::clone(self).load_for(id, earlier));
+        for (id, earlier, hole) in std::mem::take(&mut term.early_loads) {
+            self.load_in(&mut term, id, earlier, hole);
         }
     }
 
@@ -141,7 +144,9 @@ impl Tab {
                 keys.into_iter().for_each(|keys| keys.extend([key]));
                 news = term.reporter.positions.get(&key).map(|position| News::Position(key, *position));
                 pass(command_for(wish));
+                self.relay.borrow_mut().pass(Queued::allow_leap(key, term.leaping.remove(&key)));
             }
+            Request::MayLeap(key) => term.leaping.extend([key]),
             Request::Unsubscribe(key) => {
                 keys.into_iter().for_each(|keys| keys.retain(|it| *it != key));
                 self.close_if_unread(&mut term, key);
@@ -153,10 +158,8 @@ impl Tab {
             }
             Request::Dismiss(number) => pass(Command::Dismiss(number)),
             Request::Online => self.client.online(),
-            Request::LoadEarlier(id, earlier) if term.has_tried => {
-                term.tasks.spawn(Rc::clone(self).load_for(id, earlier))
-            }
-            Request::LoadEarlier(id, earlier) => term.early_loads.push((id, earlier)),
+            Request::LoadEarlier(id, earlier) => self.load_in(&mut term, id, earlier, None),
+            Request::FillHole(id, earlier, hole) => self.load_in(&mut term, id, earlier, Some(hole)),
         }
         drop(term);
         self.publish(news.into_iter().collect());
@@ -185,8 +188,16 @@ impl Tab {
         }
     }
 
-    async fn load_for(self: Rc<Self>, id: Bytes32, Earlier { wish, count }: Earlier) {
-        let outcome = self.client.load_earlier(self.key_of(&wish), &wish.spec, count).await;
+    fn load_in(self: &Rc<Self>, term: &mut Term, id: Bytes32, earlier: Earlier, hole: Option<u64>) {
+        if term.has_tried {
+            term.tasks.spawn(Rc::clone(self).load_for(id, earlier, hole));
+        } else {
+            term.early_loads.push((id, earlier, hole));
+        }
+    }
+
+    async fn load_for(self: Rc<Self>, id: Bytes32, Earlier { wish, count }: Earlier, hole: Option<u64>) {
+        let outcome = self.client.load_before(self.key_of(&wish), &wish.spec, hole, count).await;
         self.report(|| Report::Loaded(id, outcome.clone()));
         self.loaded(&id, outcome);
     }

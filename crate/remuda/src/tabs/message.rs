@@ -9,7 +9,8 @@ use remuda_wire::{Bytes32, Canonical, Reader, Remedy, Text, Writer};
 use crate::connection::news::{Network, News, Position};
 use crate::{Connection, Failure, Start, Status, SubscriptionSpec};
 
-/// Part of the channel's name. Raise it with any change of the bytes, so that two releases do not mishear each other.
+/// Part of the channel's name. Raise it when a message gets other bytes, so that two releases do not mishear each other.
+/// A tab ignores a message of an unknown kind.
 pub const VERSION: u8 = 1;
 
 /// A random id. A tab takes a new one after it was suspended.
@@ -34,12 +35,16 @@ pub enum Request {
     Dismiss(u64),
     Online,
     LoadEarlier(Bytes32, Earlier),
+    /// The next [`Self::Subscribe`] with this key is of a reader that wants only the latest records.
+    MayLeap(PositionKey),
+    /// As [`Self::LoadEarlier`], for the hole with this number.
+    FillHole(Bytes32, Earlier, u64),
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Report {
     News(Generations, Vec<News>),
-    /// The answer to the [`Request::LoadEarlier`] with this id.
+    /// The answer to the [`Request::LoadEarlier`] or [`Request::FillHole`] with this id.
     Loaded(Bytes32, Result<bool, Failure>),
     Pong(Pong),
 }
@@ -171,7 +176,7 @@ variants!(News: 0 Network(network), 1 Position(key, position), 2 Failure(failure
 variants!(Remedy: 0 Halt, 1 Retry, 2 ReEnterAtBoundary, 3 SplitScope, 4 FixRequest, 5 Surface);
 variants!(Report: 0 News(generations, news), 1 Loaded(id, outcome), 2 Pong(pong));
 variants!(Request: 0 Ping, 1 Subscribe(wish), 2 Unsubscribe(key), 3 Lane(nonce), 4 Enqueued, 5 Dismiss(number),
-    6 Online, 7 LoadEarlier(id, earlier));
+    6 Online, 7 LoadEarlier(id, earlier), 8 MayLeap(key), 9 FillHole(id, earlier, hole));
 variants!(Result<bool, Failure>: 0 Ok(value), 1 Err(failure));
 variants!(Result<DurableAppend, Failure>: 0 Ok(value), 1 Err(failure));
 variants!(Start: 0 First, 1 Now, 2 Last(count));

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use futures_util::StreamExt;
+use remuda_position::PositionKey;
 use remuda_wire::grant::StreamGrant;
 use remuda_wire::range::StreamPoint;
 use remuda_wire::Bytes32;
@@ -14,6 +15,11 @@ use super::{channel, Command, Commands, Input, Inputs};
 pub struct Queued(Input);
 
 impl Queued {
+    /// As [`Commands::allow_leap`].
+    pub const fn allow_leap(key: PositionKey, is_allowed: bool) -> Self {
+        Self(Input::AllowLeap(key, is_allowed))
+    }
+
     /// `None` unless it was sent with [`Commands::send`].
     pub const fn command(&self) -> Option<&Command> {
         match &self.0 {
