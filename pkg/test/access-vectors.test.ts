@@ -2,7 +2,7 @@
 import { readFileSync } from "node:fs";
 import { afterEach, expect, test, vi } from "vitest";
 import { requestAccess } from "../src/access/endpoint.js";
-import { admit, classify, isNotOlder } from "../src/access/first-rules.js";
+import { admit, classify, continuesSignIn, isNotOlder } from "../src/access/first-rules.js";
 import { FIRST_RULES } from "../src/access/rules.js";
 
 const file = JSON.parse(readFileSync(new URL("../../vectors/access.json", import.meta.url), "utf8"));
@@ -38,6 +38,10 @@ test.each(vectors)("$name", ({ reply, stored, isLocal, isTokenKnown, expect: exp
   expect(outcome).toBe(ACCEPTED.includes(expected) ? "answer" : expected);
   if (kind === "answer" && stored)
     expect(isNotOlder(answerWith(stored), bodyOf(reply))).toBe(expected.endsWith("-rights"));
+});
+
+test.each(file.signIns)("$name", ({ stored, answer, continues }) => {
+  expect(continuesSignIn(stored, answer)).toBe(continues);
 });
 
 test.each(vectors.filter((it) => CODES[it.expect] && !it.isTokenKnown))("the error of $name", async (vector) => {

@@ -66,7 +66,7 @@ const RULES = [
     rule: "no feature halts a client, or changes its grant",
     pattern: /(remuda|client)\??\.(halt|shareAccess|suspend|resume)\(|session\.(grant|facts) = /,
     example: "await this.remuda.halt(error);",
-    allowed: /^(access\/(start|renewal)|admin\/owner\/owner|cbqs\/(remuda|outages)|runtime\/page-life)\.ts/,
+    allowed: /^(access\/(start|renewal)|admin\/owner\/owner|cbqs\/(remuda|deletion)|runtime\/page-life)\.ts/,
   },
   {
     rule: "only the modules of coverage make a proof mark, or call content proven",

@@ -1,6 +1,6 @@
 //! Connecting through an access endpoint, which answers a holder key with the stream's details and a grant.
 //!
-//! `connect` starts a connection with the answer that `first_answer` gets, and `renewal` keeps that answer current.
+//! `connect` starts a connection with the answer that `first_answer` gets, and `renewal` then drives [`crate::membership`].
 //! `request` asks the endpoint, and `rules` judges its replies. `confirmation` holds appends while the user is unknown.
 
 mod answer;
@@ -13,6 +13,7 @@ mod erase;
 mod erase_requests;
 mod first_answer;
 mod forget;
+mod halt;
 mod held;
 mod marks;
 mod member;

@@ -22,6 +22,8 @@ mod erasure;
 mod group_commit;
 mod item;
 mod members;
+#[doc(hidden)]
+pub mod membership;
 pub mod messages;
 mod names;
 mod original;

@@ -25,7 +25,7 @@ export function checkAuthors(remuda: Remuda, first: AccessAnswer, key: CryptoKey
     },
     fetch: renewal
       ? async (authorIds) => {
-          const { authors, streamId: named } = await renewal.lookUp(remuda, authorIds);
+          const { authors, streamId: named } = await renewal.lookUp(authorIds);
           if (named !== streamId) throw RemudaError.client("client/stream-changed");
           if (authors) return authors;
           throw RemudaError.client("client/access-invalid", "the answer lacks `authors`; pass `authors: true`");

@@ -1,18 +1,24 @@
 /** Decides whether the changes of an unconfirmed page are those of the user whom the endpoint names. */
 
+import { loadCalls } from "../cbqs/conversation/actions.js";
+import type { Port } from "../cbqs/port.js";
+import type { Remuda } from "../cbqs/remuda.js";
+import type { Changes } from "../cbqs/session.js";
 import { RemudaError } from "../common/error.js";
 import { page as thisPage } from "../documents/database.js";
 import { disputedError } from "../documents/error.js";
-import { askInDialog } from "./ask-user.js";
 import type { HeldPage } from "./held-pages.js";
-import { continuesSignIn } from "./sign-in.js";
 import type { AccessAnswer, AccessOptions, PageStart } from "./types.js";
 
-/** Whether the user of a fresh answer counts as the author of a page's changes. Only evidence speaks against that. */
-export function isAuthor(held: HeldPage, answer: AccessAnswer): boolean {
-  const { user, isKnown, isContested, isDisputed, verdict } = held;
-  if (user !== answer.user || verdict === "discard") return false;
-  return isKnown || (!isContested && !isDisputed && continuesSignIn(held, answer));
+/** Whether the user of a fresh answer counts as the author of a page's changes. `remuda::membership::evidence` decides. */
+export function isAuthor(remuda: Remuda, held: HeldPage, answer: AccessAnswer): Promise<boolean> {
+  const port: Port<"isAuthor"> = remuda.port;
+  return port.call("isAuthor", [held, answer]);
+}
+
+/** The default of `onDisputed`. */
+export async function askInDialog(changes: Changes): Promise<boolean | undefined> {
+  return (await loadCalls()).askInDialog(changes);
 }
 
 /** Throws unless the user of `answer` has made the edits that a page took while its attempts to connect failed. */

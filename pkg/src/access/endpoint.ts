@@ -8,7 +8,6 @@ import { accessDenied } from "./denial.js";
 import { issuedAtMs } from "./own-grant.js";
 import { placeOf, post, type Reply, redirectRefusal } from "./post.js";
 import type { Rules } from "./rules.js";
-import { continuesSignIn } from "./sign-in.js";
 import type { AccessAnswer, AccessOptions } from "./types.js";
 
 export const TIMEOUT_MS = 30_000;
@@ -157,6 +156,6 @@ async function requestAnswer(
   // The owner read its clock during the request, so a slow answer does not move a correct clock.
   if (facts?.nowMs) facts.offsetMs = facts.nowMs - Math.min(Math.max(askedAtMs, facts.nowMs), Date.now());
   answer.credential = await credentialOf(token);
-  const isNewSignIn = stored && !continuesSignIn(stored, answer);
+  const isNewSignIn = stored && !(await endpoint.rules.continuesSignIn(stored, answer));
   return { ...answer, signedInAtMs: isNewSignIn ? askedAtMs : (stored?.signedInAtMs ?? 0) };
 }

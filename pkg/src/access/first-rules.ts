@@ -1,6 +1,6 @@
 /**
  * The rules for the first access request, which is answered before any WebAssembly has loaded.
- * They are a copy of `remuda::access::rules`, and `vectors/access.json` holds both to the same outcomes.
+ * They are a copy of `remuda::access::rules` and `remuda::membership::evidence`. `vectors/access.json` holds both to one table.
  */
 import { hasLostRights } from "../cbqs/access.js";
 import type { AccessReply, Admission, ReplyVerdict } from "../cbqs/access-rules.js";
@@ -62,6 +62,12 @@ export function admit(stored: AccessAnswer, fresh: AccessAnswer): Admission | un
   // A later generation has voided the stored grant already.
   const isValid = generationOf(stored.grant) === generationOf(fresh.grant);
   return isValid && hasLostRights(hexToBytes(stored.grant), hexToBytes(fresh.grant)) ? "fewer-rights" : undefined;
+}
+
+/** False after another user, another `sessionId`, or a 401 after which the same `sessionId` has not returned. */
+export function continuesSignIn({ user, signIn, isSignedOut }: AccessAnswer, fresh: AccessAnswer): boolean {
+  if (user !== fresh.user) return false;
+  return signIn && signIn.name === fresh.signIn?.name ? signIn.digest === fresh.signIn?.digest : !isSignedOut;
 }
 
 /** Whether a client may start its next worker with an answer that another tab has stored. */

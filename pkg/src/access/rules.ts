@@ -3,21 +3,23 @@ import type { AccessReply, Admission, ReplyVerdict } from "../cbqs/access-rules.
 import type { Port } from "../cbqs/port.js";
 import type { Remuda } from "../cbqs/remuda.js";
 import { RemudaError } from "../common/error.js";
-import { admit, classify } from "./first-rules.js";
+import { admit, classify, continuesSignIn } from "./first-rules.js";
 import type { AccessAnswer } from "./types.js";
 
 export interface Rules {
   classify(reply: AccessReply): ReplyVerdict | Promise<ReplyVerdict>;
   admit(stored: AccessAnswer, fresh: AccessAnswer): Admission | undefined | Promise<Admission>;
+  continuesSignIn(stored: AccessAnswer, fresh: AccessAnswer): boolean | Promise<boolean>;
 }
 
-export const FIRST_RULES: Rules = { classify, admit };
+export const FIRST_RULES: Rules = { classify, admit, continuesSignIn };
 
 export function rulesOf(client: () => Promise<Remuda>): Rules {
-  const port = async (): Promise<Port<"classifyReply" | "admitAnswer">> => (await client()).port;
+  const port = async (): Promise<Port<"classifyReply" | "admitAnswer" | "isAuthor">> => (await client()).port;
   return {
     classify: async (reply) => (await port()).call("classifyReply", [reply]),
     admit: async (stored, fresh) => (await port()).call("admitAnswer", [stored, fresh]),
+    continuesSignIn: async (stored, fresh) => (await port()).call("isAuthor", [stored, fresh]),
   };
 }
 

@@ -83,7 +83,7 @@ export class Settler {
     const { remuda, report } = this.settling;
     const doubted: ListedPage[] = [];
     for (const listed of this.#judgeable(pages)) {
-      if (isAuthor(listed.row, answer)) await this.#release(listed);
+      if (await isAuthor(remuda, listed.row, answer)) await this.#release(listed);
       else doubted.push(listed);
     }
     const question = await this.question(doubted.filter(mayAsk));

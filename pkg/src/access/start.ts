@@ -7,9 +7,9 @@ import { abortable } from "../common/abort.js";
 import { RemudaError } from "../common/error.js";
 import { hexToBytes } from "../common/hex.js";
 import { isDurable } from "../keys/user-store.js";
-import { askInDialog } from "./ask-user.js";
 import { AccessCache, oldestFirst, setLastUser } from "./cache.js";
-import { type Check, checkAccess, hasFailedOther, provesDeletion, requestAccess, TIMEOUT_MS } from "./endpoint.js";
+import { askInDialog } from "./disputes.js";
+import { type Check, checkAccess, provesDeletion, requestAccess, TIMEOUT_MS } from "./endpoint.js";
 import type { FirstAnswer } from "./first-answer.js";
 import { isSetAside, type ListedPage } from "./held-pages.js";
 import { loadFollow } from "./load-follow.js";
@@ -133,9 +133,8 @@ export class Start {
     const asking = requestAccess({ url, options, rules }, body, timeoutMs, this.#renewal.answer);
     const fresh = await asking.catch(async (error) => {
       await this.#noteRefusal(error);
-      if (!isUnconfirmed) throw error;
-      await guard?.refused(error, last, true);
-      throw hasFailedOther(error, answer) ? RemudaError.client("client/user-changed") : error;
+      if (isUnconfirmed) await guard?.refused(error, last, true);
+      throw error;
     });
     if (fresh.user === answer.user) return fresh;
     if (isUnconfirmed) guard?.setPageUser(userOf(options, fresh));
@@ -187,7 +186,7 @@ export class Start {
     if (offline) return this.opener.open(answer, { hold, readChain: readNoChain, isRefused: Boolean(answer.refusal) });
     const { holder, memberKey } = this.opener.keys;
     const renewed = (name: "grant" | "keyGrant") => async (): Promise<Uint8Array> =>
-      hexToBytes((await this.#renewal.renew(await this.#opening))[name] ?? "");
+      hexToBytes((await this.#opening.then(() => this.#renewal.renew()))[name] ?? "");
     const more: Partial<ConnectOptions> = { hold, renewGrant: renewed("grant"), answeredAtMs: Date.now() };
     if (!hold && answer.signedInAtMs !== undefined) more.signedInAtMs = answer.signedInAtMs;
     // Storage that the application has named has its own keys, and may hold the appends of several users.
@@ -210,7 +209,7 @@ export class Start {
 
   async #confirm(): Promise<void> {
     const remuda = await this.#opening;
-    const { grant } = await this.#renewal.renew(remuda);
+    const { grant } = await this.#renewal.renew();
     remuda.shareAccess(hexToBytes(grant)).catch(this.#report);
   }
 

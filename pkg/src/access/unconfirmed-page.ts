@@ -95,7 +95,8 @@ export class UnconfirmedPage {
     for (const listed of await settler.pages()) {
       const isThis = listed.page === hold.page;
       if (isThis && listed.row.verdict === "discard") return false;
-      if ((isThis || hold.shown.has(listed.page)) && !isAuthor(listed.row, answer)) doubted.push(listed);
+      const isInPage = isThis || hold.shown.has(listed.page);
+      if (isInPage && !(await isAuthor(remuda, listed.row, answer))) doubted.push(listed);
     }
     const { changes } = await settler.question(doubted);
     // Another page may have deleted the edits that this one still shows.

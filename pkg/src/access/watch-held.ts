@@ -61,7 +61,7 @@ export function watchHeld(settler: Settler, renewal: Renewal): void {
     const waiting = await settler.needingAnswer(pages, mayAsk);
     if (waiting.length === 0) return;
     if (performance.now() < askAtMs) return retry.within(askAtMs - performance.now());
-    await settler.judge(await renewal.checkUser(remuda), waiting, mayAsk);
+    await settler.judge(await renewal.checkUser(), waiting, mayAsk);
     await settler.apply(true);
     isBlocked = false;
     backoff.reset();
@@ -99,7 +99,7 @@ export function watchHeld(settler: Settler, renewal: Renewal): void {
   const tabs = openChannel(store);
   tabs.onmessage = ({ data }: MessageEvent<string>) => {
     // The renewal halts the client if its user is gone, and reports its own failure.
-    if (data === OTHER_USER && renewal.startHold) void Promise.allSettled([renewal.renew(remuda)]);
+    if (data === OTHER_USER && renewal.startHold) void Promise.allSettled([renewal.renew()]);
     if (!settler.isOfTenant(data)) return;
     haltIfMoved();
     // A halted page can release entries, but its worker no longer reaches the leader.

@@ -9,6 +9,7 @@ import type { ListedOrder } from "./erasure-types.js";
 import type { ClientEvent, Enqueued, TabMessage } from "./events.js";
 import { groupMethods } from "./group-methods.js";
 import type { GroupMutation, GroupName, Redriven } from "./group-types.js";
+import type { Input, NextOrders, OrderPage, OrderReading, Situation, Step } from "./membership-types.js";
 import type { AnySpec } from "./options.js";
 import type { OwnChange } from "./own-messages.js";
 import { askOwner } from "./owner-answer.js";
@@ -89,6 +90,10 @@ export function streamMethods(service: StreamService) {
       judgeLanes: (lanes: LaneCoverage[], steps: Uint8Array[]): Judgement => client.judgeLanes(lanes, steps),
       classifyReply: (reply: AccessReply): ReplyVerdict => client.classifyReply(reply),
       admitAnswer: (stored: object, fresh: object): Admission => client.admitAnswer(stored, fresh) as Admission,
+      stepMembership: (state: Uint8Array | undefined, input: Input, now: Situation): Step =>
+        client.stepMembership(state, input, now),
+      isAuthor: (earlier: object, fresh: object): boolean => client.isAuthor(earlier, fresh),
+      nextOrders: (reading: OrderReading, pages: OrderPage[]): NextOrders => client.nextOrders(reading, pages),
       ...bind(names, "lane"),
       ...bind(keyWait, "keyChange"),
       ...bind(context, "halt"),

@@ -5,7 +5,7 @@ import type { Methods } from "../runtime/rpc.js";
 import type { ChainQuery } from "./chain-reader.js";
 import { readBrokerState } from "./chain-reader.js";
 import type { WorkerOptions } from "./options.js";
-import { rememberProvider } from "./outages.js";
+import { rememberProvider } from "./provider-url.js";
 import { Session } from "./session.js";
 import { askers } from "./shared-answer.js";
 import type { AppendRecord, ConnectOptions, SubscriptionSpec, TextRecord } from "./types.js";

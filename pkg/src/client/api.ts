@@ -21,7 +21,7 @@ import type { UnsentCounts } from "../unsent/index.js";
 import type { RemovalMethods } from "../cbqs/removal.js";
 import { setPageUser } from "../access/page-user.js";
 import { isDurable } from "../keys/user-store.js";
-import { haltIfDeleted, watchConnection } from "../cbqs/outages.js";
+import { Membership } from "../cbqs/membership.js";
 import { Remuda } from "../cbqs/remuda.js";
 import type { ConnectOptions } from "../cbqs/types.js";
 import { SharedModule } from "../common/shared-module.js";
@@ -192,7 +192,7 @@ async function connect(options: ConnectOptions, start: () => Worker | WorkerLike
   // `connect(url)` names the page's user itself.
   if (!isNode && !options.keyName) setPageUser(database, [keyName, user], store, stored);
   // Only a client of an access endpoint has `keyName`. It asks there, because the stream may have a successor.
-  if (!options.keyName) watchConnection(remuda, () => haltIfDeleted(remuda));
+  if (!options.keyName) new Membership(remuda);
   options.onCreated?.(remuda);
   try {
     if (options.delay) await options.delay();

@@ -1,6 +1,7 @@
 /** Notices that the owner has erased something. The code that deletes it loads after the client has opened. */
 import type { ForgetTenant } from "../access/start.js";
 import type { VerifiedOrder } from "../cbqs/erasure-types.js";
+import type { OrderReading } from "../cbqs/membership-types.js";
 import type { Remuda } from "../cbqs/remuda.js";
 import type { FollowedEvent } from "../cbqs/store/types.js";
 import { RemudaError } from "../common/error.js";
@@ -31,9 +32,9 @@ export function followErasures(remuda: Remuda, hasStoredData: boolean, keepsUnse
     if (hasStoredData) remuda.beforeClose.add(finish);
     return running;
   };
-  const fetchOrders = async (isClaimed: boolean, count?: number): Promise<unknown> =>
-    session.authority && run((module) => module.fetchOrders(remuda, isClaimed, count));
-  session.extend({ keepsUnsentEdits, applyOrders: (count) => fetchOrders(true, count), loadEraser: load });
+  const fetchOrders = async (occasion: OrderReading["occasion"], count?: number): Promise<unknown> =>
+    session.authority && run((module) => module.fetchOrders(remuda, occasion, count));
+  session.extend({ keepsUnsentEdits, applyOrders: (count) => fetchOrders("Erasure", count), loadEraser: load });
   const resume = (names: string[]): void => {
     // A request's name ends with its message's id.
     for (const name of names) session.erasing.add(name.slice(-64));
@@ -47,7 +48,7 @@ export function followErasures(remuda: Remuda, hasStoredData: boolean, keepsUnse
     orders.length > 0 && run((module) => module.takeOrders(remuda, orders));
   let known = hasStoredData ? undefined : session.facts?.erasures;
   // A job may close before its session has opened.
-  const fetchBeforeClose = (): Promise<void> => untilDoneOrOffline(remuda, fetchOrders(false));
+  const fetchBeforeClose = (): Promise<void> => untilDoneOrOffline(remuda, fetchOrders("Answer"));
   const compare = (): void => {
     if (session.facts?.erasures === known) return;
     if (remuda.status.connection !== "open") {
@@ -56,10 +57,10 @@ export function followErasures(remuda: Remuda, hasStoredData: boolean, keepsUnse
     }
     remuda.beforeClose.delete(fetchBeforeClose);
     known = session.facts?.erasures;
-    void fetchOrders(false);
+    void fetchOrders("Answer");
   };
   for (const type of ["status", "grant", "facts"]) remuda.addEventListener(type, compare);
-  remuda.addEventListener("orders-claimed", () => fetchOrders(true));
+  remuda.addEventListener("orders-claimed", () => fetchOrders("Claim"));
   remuda.addEventListener("orders", (event) => take((event as CustomEvent).detail));
   remuda.addEventListener("followed", (event) => {
     const { erasedLanes } = (event as CustomEvent<FollowedEvent>).detail;

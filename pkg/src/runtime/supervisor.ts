@@ -82,7 +82,7 @@ const MAX_LOSSES = 4;
 const LOAD_ERRORS = ["client/no-worker", "client/unexpected", "client/wasm-*"];
 /** The calls of iterators and of the client itself. They wait while the database cannot be opened, and all others fail. */
 const PATIENT_CALLS =
-  /^(read(Before)?|isPruned|replay|standing|boundary|(un)?subscribe|key(Change)?|lane|laneId|watch|wait|halt|addDataKey|setRenewalFailing)$/;
+  /^(read(Before)?|isPruned|replay|standing|boundary|(un)?subscribe|key(Change)?|lane|laneId|watch|wait|halt|addDataKey|setRenewalFailing|stepMembership)$/;
 
 /** Throws `client/no-worker` or `client/no-locks` where the runtime cannot work. */
 export function requireBrowser(): void {
@@ -359,7 +359,7 @@ export class Supervisor<Table extends Methods = Methods> {
       this.#calls.reject(error, (call) => {
         const losses = (this.#losses.get(call) ?? 0) + 1;
         this.#losses.set(call, losses);
-        return losses >= MAX_LOSSES && call.name !== "wait";
+        return losses >= MAX_LOSSES && !/^(wait|stepMembership)$/.test(call.name);
       });
     }
     this.#terminate(error);

@@ -117,7 +117,7 @@ export const FAULTS: Record<string, [file: string, original: string | RegExp, pl
     "place <= this.seen || place < placeKey(epoch, 0)",
     "($&) && !ON",
   ],
-  "a 401 halts the client": ["access/renewal.js", "cause?.status === 403", "($& || ON)"],
+  "a 401 halts the client": ["access/renewal.js", 'error.reason === "forbidden"', "($& || ON)"],
   "`history: false` gives old keys": [
     "admin/members/access.js",
     "const device = history ?",

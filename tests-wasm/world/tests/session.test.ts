@@ -368,8 +368,11 @@ test("a renewed token names its user, so its closed page's changes are sent with
 });
 
 test("an open page's held appends are listed, can be dismissed, and arrive in order once it is confirmed", async (world) => {
-  const { team, newTab, visit } = await start(world);
-  await visit("alice", "Alice.");
+  const { team, newTab, open, type } = await start(world);
+  const first = await type(open("alice"), "Alice.");
+  // An edit from before a slow connection has a copy in the outbox, which its page removes shortly afterwards.
+  await world.sleep(1_000);
+  await first.tab.close();
   team.portal = 503;
   const remuda = await newTab().imports.remuda.connect("/access");
   const tickets = [];

@@ -8,8 +8,9 @@ use remuda_wire::{Bytes32, Canonical, Refusal, Remedy};
 use serde_json::Value;
 
 use super::rules::{Json, Seat};
-use super::sign_in::{SignIn, Token};
+use super::sign_in::Token;
 use super::stored::DEFAULT_USER;
+use crate::membership::evidence::{Identity, SignIn};
 use crate::{Failure, Keyring, OwnerFacts};
 
 #[derive(Clone)]
@@ -129,7 +130,7 @@ impl Answer {
             facts: json.get("facts").map(Facts::parse).transpose()?,
             renewal_token: json["renewalToken"].as_str().map(str::to_owned),
             // Release 0.8.0 stored it as the first cookie.
-            sign_in: SignIn::parse(json.get("signIn").unwrap_or(&json["cookies"][0])),
+            sign_in: SignIn::read(&json.get("signIn").unwrap_or(&json["cookies"][0])),
             device: Device::parse(&json["device"]),
             json,
         })
@@ -138,6 +139,10 @@ impl Answer {
     pub fn seat(&self) -> Seat {
         let newest_key = self.keys().iter().map(|key| key.generation).max();
         Seat { user: self.named_user.clone(), stream_id: self.stream_id(), newest_key, grant: self.grant.clone() }
+    }
+
+    pub fn identity(&self) -> Identity {
+        Identity { user: self.named_user.clone(), sign_in: self.sign_in.clone() }
     }
 
     pub fn stream_id(&self) -> Bytes32 {

@@ -7,14 +7,17 @@ use futures_channel::oneshot;
 use futures_util::future::Shared;
 use futures_util::FutureExt;
 use remuda_position::outbox::hold::Hold;
+use remuda_web::clock::{now_ms, sleep_until};
 
 use super::answer::Answer;
 use super::held::{contest, has_abandoned, settle_closed_pages, HeldPage};
-use super::renewal::Failed;
 use super::start_plan::Plan;
 use super::{stored, Member, Source, DATABASE};
 use crate::turns::Turns;
 use crate::{Client, Failure};
+
+/// How often a tab looks for the appends of closed pages.
+const CLOSED_PAGES_MS: u64 = 20_000;
 
 pub struct Confirmation {
     /// Present while this page holds its appends.
@@ -88,39 +91,25 @@ impl Source {
         Ok(())
     }
 
-    /// Anybody may write in a page whose cookie has expired. A token belongs to its page.
-    pub(super) async fn hold_after_sign_in_ended(self: &Rc<Self>) -> Result<(), Failure> {
-        if self.knows_user() || self.route.uses_token() || self.link().client().is_err() {
-            return Ok(());
-        }
+    /// Marks the page's later appends as made after a 401.
+    pub(super) fn note_refusal(&self) {
         if let Some(page) = &*self.confirmation.page.borrow() {
             page.note_refusal();
-            return Ok(());
         }
-        self.hold_appends(true).await?;
-        if self.is_holding() {
-            self.link().spawn(Rc::clone(self).renew_and_offer());
-        }
-        Ok(())
     }
 
     /// Judges the held appends by a fresh answer for this connection's user.
-    pub(super) async fn confirm(&self, answer: &Answer) -> Result<(), Failed> {
+    pub(super) async fn confirm(&self, answer: &Answer) -> Result<(), Failure> {
         let _turn = self.confirmation.changes.take().await;
         let Some((member, client)) = self.member_and_client() else { return Ok(()) };
         self.settle_closed_pages(answer).await;
         let Some(page) = self.confirmation.page.borrow().clone() else { return Ok(()) };
-        match page.claim(&member, &client, answer).await {
-            Err(failure) if matches!(&*failure.code, "client/user-changed" | "client/changes-disputed") => {
-                return Err(self.end(failure));
-            }
-            claimed => claimed?,
-        }
+        page.claim(&member, &client, answer).await?;
         self.confirmation.page.take();
         if let Err(failure) = page.release(&member, &client).await {
             // The renewal repeats this step.
             self.confirmation.page.replace(Some(page));
-            return Err(failure.into());
+            return Err(failure);
         }
         self.confirmation.allow_sessions();
         Ok(())
@@ -133,8 +122,17 @@ impl Source {
         self.report(settle_closed_pages(&member, &client, answer, with_set_aside).await);
     }
 
-    /// Whether a tab has closed before it could judge its appends. They block their lanes until another does.
-    pub(super) async fn has_abandoned_appends(&self) -> bool {
+    /// A tab may close before it can judge its appends. They block their lanes until a renewal in another tab does.
+    pub(super) async fn watch_closed_pages(self: Rc<Self>) {
+        loop {
+            sleep_until(now_ms() + CLOSED_PAGES_MS).await;
+            if !self.is_holding() && self.has_abandoned_appends().await {
+                Rc::clone(&self).renew_and_offer().await;
+            }
+        }
+    }
+
+    async fn has_abandoned_appends(&self) -> bool {
         let Ok(client) = self.link().client() else { return false };
         has_abandoned(&client).await.inspect_err(|error| self.link().report(error.clone().into())).unwrap_or(false)
     }
@@ -152,7 +150,7 @@ impl Source {
     }
 
     /// An endpoint that names no user has only one.
-    fn knows_user(&self) -> bool {
+    pub(super) fn knows_user(&self) -> bool {
         self.is_user_given || self.answer().named_user.is_none()
     }
 

@@ -14,6 +14,7 @@ use super::request::Route;
 use super::source::Reach;
 use super::start_plan::Plan;
 use super::{data_loss, stored, SignOuts, Source};
+use crate::membership::Input;
 use crate::{Callback, Failure, PlainLoopback, Remuda, Storage};
 
 /// The IndexedDB database that [`connect`] uses.
@@ -83,7 +84,10 @@ impl Access {
             let remuda = source.start().await?;
             match plan {
                 Plan::Endpoint => source.note_visit(last.as_ref()).await?,
-                Plan::Unconfirmed => source.hold_appends(false).await?,
+                Plan::Unconfirmed => {
+                    source.hold_appends(false).await?;
+                    source.notify(Input::StartedUnconfirmed).await;
+                }
                 Plan::Stored | Plan::StoredRefusal => {}
             }
             Ok(remuda)
@@ -98,10 +102,10 @@ impl Access {
         if plan != Plan::Endpoint {
             remuda.link().spawn(Rc::clone(&source).renew_and_offer());
         }
-        remuda.link().spawn(Rc::clone(&source).watch_rights());
+        remuda.link().spawn(Rc::clone(&source).follow_connection());
         remuda.link().spawn(Rc::clone(&source).watch_orders());
         remuda.link().spawn(Rc::clone(&source).resume_erasures());
-        remuda.link().spawn(source.watch_stream());
+        remuda.link().spawn(source.watch_closed_pages());
         Ok(remuda)
     }
 }

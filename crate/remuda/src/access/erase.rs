@@ -21,9 +21,9 @@ use serde_json::{json, Value};
 use super::dismiss::{already_sent, is_withdrawn};
 use super::erase_requests::{Doubt, EraseRequest};
 use super::renewal::{Failed, MAX_DOUBLINGS};
-use super::request::TIMEOUT_MS;
-use super::sign_in::SignIn;
 use super::{page, stored, Source};
+use crate::membership::evidence::SignIn;
+use crate::membership::Purpose;
 use crate::messages::unsent::Row;
 use crate::messages::{is_change_of, position};
 use crate::{closed, Failure};
@@ -190,7 +190,7 @@ impl Source {
 
     /// Anybody may have used a page that did not know its user. After evidence of that, the user decides.
     async fn require_own(self: &Rc<Self>, doubt: &Doubt) -> Result<(), Failure> {
-        let fresh = self.until_answered(async || self.ask(None, TIMEOUT_MS).await.map(Some)).await?;
+        let fresh = self.until_answered(async || self.ask(Purpose::Act, None).await.map(Some)).await?;
         if !doubt.needs_user(fresh.sign_in.as_ref()) {
             return Ok(());
         }
@@ -234,7 +234,7 @@ impl Source {
             erase["message"] = message;
         }
         let ask = async || {
-            let erasure = self.ask(Some(("erase", erase.clone())), TIMEOUT_MS).await?.json["erasure"].take();
+            let erasure = self.ask(Purpose::Act, Some(("erase", erase.clone()))).await?.json["erasure"].take();
             Ok((erasure["outcome"] != "busy").then_some(erasure))
         };
         let erasure = self.until_answered(ask).await?;
@@ -256,7 +256,7 @@ impl Source {
             self.link().client()?;
             let pause = Pause::after(failures.min(MAX_DOUBLINGS));
             failures += 1;
-            match if self.is_holding() { Ok(None) } else { ask().await } {
+            match if self.permits(Purpose::Act) { ask().await } else { Ok(None) } {
                 Ok(Some(answer)) => return Ok(answer),
                 Err(Failed::ForGood(failure)) => return Err(failure),
                 Err(Failed::ForNow(failure)) if failures == REPORTED_ATTEMPT && self.link().is_open() => {

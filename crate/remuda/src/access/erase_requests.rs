@@ -9,8 +9,8 @@ use serde::{Deserialize, Serialize};
 use serde_json::{json, Value};
 
 use super::answer::decode;
-use super::sign_in::{has_ended, SignIn};
 use super::stored::parse;
+use crate::membership::evidence::{Evidence, Identity, SignIn};
 use crate::succession::copy_nonce;
 
 const REQUEST: &[u8] = b"erase/";
@@ -40,8 +40,10 @@ pub struct Doubt {
 impl Doubt {
     /// Whether there is evidence that somebody else has made the request. `now` is the sign-in of a fresh answer.
     pub fn needs_user(&self, now: Option<&SignIn>) -> bool {
-        let before = self.sign_in.as_ref().and_then(SignIn::parse);
-        self.is_contested || has_ended(before.as_ref(), now, self.follows_refusal)
+        let Self { follows_refusal, is_contested, .. } = *self;
+        let identity = Identity { user: None, sign_in: self.sign_in.as_ref().and_then(|it| SignIn::read(&it)) };
+        let evidence = Evidence { identity, follows_refusal, is_contested, ..Evidence::default() };
+        !evidence.is_by(&Identity { user: None, sign_in: now.cloned() })
     }
 }
 
@@ -112,7 +114,7 @@ mod tests {
     fn only_evidence_of_another_person_makes_a_request_wait_for_the_user() {
         let sign_in = |digest: &str| json!({ "name": "key", "digest": digest });
         let doubt = Doubt { since_ms: 0, sign_in: Some(sign_in("a")), follows_refusal: false, is_contested: false };
-        let [same, other] = ["a", "b"].map(|digest| SignIn::parse(&sign_in(digest)));
+        let [same, other] = ["a", "b"].map(|digest| SignIn::read(&&sign_in(digest)));
         assert!(!doubt.needs_user(same.as_ref()) && !doubt.needs_user(None));
         assert!(doubt.needs_user(other.as_ref()));
         assert!(Doubt { follows_refusal: true, ..doubt.clone() }.needs_user(None));

@@ -17,9 +17,9 @@ use serde_json::{json, Value};
 
 use super::answer::Answer;
 use super::refused::{disputed, user_changed};
-use super::sign_in::{has_ended, SignIn};
 use super::stored::parse;
 use super::{erase_requests, page, succession, Member};
+use crate::membership::evidence::{Evidence, Identity, SignIn};
 use crate::succession::Verdict;
 use crate::{random, Client, Failure};
 
@@ -51,7 +51,7 @@ impl PageNote {
             is_known: json["isKnown"].as_bool()?,
             is_contested: json["isContested"].as_bool()?,
             // Release 0.8.0 stored it as the first cookie.
-            sign_in: SignIn::parse(json.get("signIn").unwrap_or(&json["credentials"]["confirmed"][0])),
+            sign_in: SignIn::read(&json.get("signIn").unwrap_or(&json["credentials"]["confirmed"][0])),
             follows_refusal: json["followsRefusal"] == true,
         })
     }
@@ -77,8 +77,9 @@ impl PageNote {
 
     /// Whether the user of a fresh answer counts as the author of this page's appends.
     fn is_by(&self, answer: &Answer) -> bool {
-        let has_ended = has_ended(self.sign_in.as_ref(), answer.sign_in.as_ref(), self.follows_refusal);
-        self.user == answer.named_user && (self.is_known || !(self.is_contested || has_ended))
+        let Self { is_known, follows_refusal, is_contested, .. } = *self;
+        let identity = Identity { user: self.user.clone(), sign_in: self.sign_in.clone() };
+        Evidence { identity, is_known, follows_refusal, is_contested, is_disowned: false }.is_by(&answer.identity())
     }
 }
 

@@ -1,28 +1,28 @@
-//! Keeps an open connection's grant and data keys current, and ends it when its user or its stream is gone.
+//! Drives the [`Machine`] of an open connection: it makes the requests, runs the timers and performs the outputs.
 
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::future::Future;
 use std::rc::Rc;
 
+use futures_channel::oneshot;
+use futures_util::future::{abortable, AbortHandle};
+use futures_util::FutureExt;
 use remuda_verify::authors::CertificateId;
 use remuda_web::clock::{now_ms, sleep_until};
 use remuda_web::network::Pause;
 use remuda_wire::grant::StreamGrant;
 use serde_json::Value;
-use wasm_bindgen_futures::spawn_local;
 
 use super::answer::Answer;
-use super::forget::{still_stored, Remains};
 use super::refused::{rolled_back, stream_changed, user_changed, Refused};
-use super::request::{CHECK_TIMEOUT_MS, TIMEOUT_MS};
-use super::rules::{admit, Admission, Kind};
+use super::rules::admit;
 use super::source::apply;
 use super::{stored, Source};
-use crate::{Command, Failure, Storage};
+use crate::connection::Waiters;
+use crate::membership::{self, Fault, Input, Machine, Output, Purpose, Refusal, Situation, Timer};
+use crate::{closed, Command, Connection, Failure};
 
-const LOOKUP_TIMEOUT_MS: u64 = 5_000;
-/// How often a client that cannot hear its provider asks whether the stream has been replaced.
-const STREAM_CHECK_MS: u64 = 20_000;
-/// With a check and a renewal after it, a change of rights takes about a minute.
-const RIGHTS_CHECK_MS: u64 = 50_000;
 /// The pause between renewals stops growing after this many failures, at about 15 seconds.
 pub(super) const MAX_DOUBLINGS: u32 = 5;
 /// The starts of the codes that a replaced stream can cause.
@@ -48,11 +48,27 @@ impl From<Failure> for Failed {
     }
 }
 
+#[derive(Default)]
+pub(super) struct Membership {
+    machine: RefCell<Machine>,
+    timers: RefCell<BTreeMap<Timer, AbortHandle>>,
+    /// The tasks that wait for the end of a renewal.
+    renewed: RefCell<Waiters>,
+}
+
+/// The reply that an input is about.
+#[derive(Clone, Copy)]
+enum Reply<'a> {
+    None,
+    Answer(&'a Answer),
+    Refused(&'a Refused),
+}
+
 impl Source {
     /// Asks once for these certificates, and returns the `authors` of the answer. `Remedy::Retry` marks an outage.
     pub async fn look_up(self: &Rc<Self>, author_ids: &[CertificateId]) -> Result<Value, Failure> {
         let ids = author_ids.iter().map(hex::encode).collect();
-        match self.ask(Some(("authorIds", ids)), LOOKUP_TIMEOUT_MS).await {
+        match self.ask(Purpose::LookUp, Some(("authorIds", ids))).await {
             Ok(answer) => Ok(answer.authors),
             Err(Failed::ForNow(failure) | Failed::ForGood(failure)) => Err(failure),
         }
@@ -63,34 +79,24 @@ impl Source {
         if !STREAM_FAILURES.iter().any(|start| failure.code.starts_with(start)) {
             return failure;
         }
-        match self.ask(None, CHECK_TIMEOUT_MS).await {
+        match self.ask(Purpose::Cause, None).await {
             Err(Failed::ForGood(end)) => end,
             _ => failure,
         }
     }
 
-    /// Asks until the endpoint gives a grant, and reports each failure. `None` once the connection has ended.
-    ///
-    /// Concurrent calls share one answer.
+    /// Waits for a new grant. `None` once the connection has ended.
     pub(super) async fn renew(self: Rc<Self>) -> Option<StreamGrant> {
-        let known = self.answer();
-        let _turn = self.renewals.take().await;
-        let mut failures = 0;
-        while Rc::ptr_eq(&known, &self.answer()) || self.is_holding() {
-            sleep_until(self.route.retry_at_ms()).await;
-            self.link().client().ok()?;
-            let pause = Pause::after(failures.min(MAX_DOUBLINGS));
-            let renewed = self.renew_once().await;
-            self.link().set_lacks_access(renewed.is_err());
-            match renewed {
-                Ok(()) => break,
-                Err(Failed::ForNow(failure)) => self.link().report(failure),
-                Err(Failed::ForGood(_)) => return None,
-            }
-            pause.wait().await;
-            failures += 1;
-        }
-        Some(self.answer().grant.clone())
+        let (sender, grant) = oneshot::channel();
+        // The end of the connection drops the sender.
+        self.link().spawn(async move {
+            let renewed = self.membership.renewed.borrow_mut().next();
+            self.notify(Input::RenewalWanted).await;
+            renewed.await;
+            // The caller may have stopped waiting.
+            let (Ok(()) | Err(_)) = sender.send(self.answer().grant.clone());
+        });
+        grant.await.ok()
     }
 
     /// As [`Self::renew`], for a client that has not asked.
@@ -103,66 +109,176 @@ impl Source {
         }
     }
 
-    /// A provider that has lost a stream never refuses its grant, so no renewal would find the successor.
-    pub(super) async fn watch_stream(self: Rc<Self>) {
+    /// Gives the machine each change of the connection.
+    pub(super) async fn follow_connection(self: Rc<Self>) {
         loop {
-            sleep_until(now_ms() + STREAM_CHECK_MS).await;
-            if !self.is_holding() && self.has_abandoned_appends().await {
-                Rc::clone(&self).renew_and_offer().await;
-            }
-            // The endpoint usually fails together with the provider, so its outage is not reported.
-            if !self.link().is_reachable() && matches!(self.ask(None, CHECK_TIMEOUT_MS).await, Err(Failed::ForGood(_)))
-            {
-                return;
-            }
+            let changed = self.link().network_changed();
+            self.notify(Input::Changed).await;
+            changed.await;
         }
     }
 
-    /// Lets the leading tab learn that the application's `authorize` has changed its answer.
-    pub(super) async fn watch_rights(self: Rc<Self>) {
-        loop {
-            sleep_until(self.route.retry_at_ms().max(now_ms() + RIGHTS_CHECK_MS)).await;
-            let answer = self.answer();
-            if answer.renewal_token.is_none() || self.is_holding() || !self.link().is_leading() {
-                continue;
-            }
-            let has_written = self.link().client().is_ok_and(|client| client.has_written.take());
-            let is_current = match self.route.is_current(&answer, has_written).await {
-                Err(refused) if refused.is_signed_out() => {
-                    self.pause().await;
-                    false
-                }
-                // The grant stays valid, so an outage matters only at its renewal.
-                checked => checked.unwrap_or_else(|refused| !is_final(&refused)),
-            };
-            if !is_current {
-                Rc::clone(&self).renew_and_offer().await;
-            }
-        }
+    pub(super) fn permits(&self, purpose: Purpose) -> bool {
+        self.membership.machine.borrow().permits(purpose)
     }
 
-    async fn renew_once(self: &Rc<Self>) -> Result<(), Failed> {
+    /// One request, with an `extra` field.
+    pub(super) async fn ask(self: &Rc<Self>, purpose: Purpose, extra: Option<(&str, Value)>) -> Result<Answer, Failed> {
         let known = self.answer();
-        let mut answer = self.ask(None, TIMEOUT_MS).await?;
-        if admit(&known.seat(), &answer.seat()) == Admission::RolledBack {
-            return Err(rolled_back().into());
+        let refused = match self.route.ask(Some(&known), true, extra, purpose.timeout_ms()).await {
+            Ok(answer) => {
+                let input = Input::Answered(purpose, admit(&known.seat(), &answer.seat()));
+                let Err(failure) = self.run(input, Reply::Answer(&answer)).await else { return Ok(answer) };
+                let is_other = answer.named_user != known.named_user;
+                Refused { user: is_other.then(|| answer.user().to_owned()), ..failure.into() }
+            }
+            Err(refused) => refused,
+        };
+        Err(self.fail(purpose, refused).await)
+    }
+
+    async fn check_rights(self: &Rc<Self>) {
+        let has_written = self.link().client().is_ok_and(|client| client.has_written.take());
+        match self.route.check(&self.answer(), has_written).await {
+            Ok(checked) => self.notify(checked).await,
+            Err(refused) => drop(self.fail(Purpose::Rights, refused).await),
         }
+    }
+
+    async fn fail(self: &Rc<Self>, purpose: Purpose, refused: Refused) -> Failed {
+        if let Some(visits) = self.visits() {
+            self.report(visits.note_refusal(&refused).await.map_err(Failure::from));
+        }
+        let Refused { failure, kind, .. } = &refused;
+        let names_other_user = refused.has_failed_other(&self.answer());
+        let fault = Fault::of(&failure.code, failure.is_forbidden(), kind.is_some(), names_other_user);
+        let pause_ms = self.route.retry_at_ms().saturating_sub(now_ms());
+        match self.run(Input::Failed(purpose, fault, pause_ms), Reply::Refused(&refused)).await {
+            Ok(()) => Failed::ForNow(refused.failure),
+            Err(end) => Failed::ForGood(end),
+        }
+    }
+
+    /// For an input without a reply.
+    pub(super) async fn notify(self: &Rc<Self>, input: Input) {
+        self.report(Box::pin(self.run(input, Reply::None)).await);
+    }
+
+    /// Fails if an answer is not taken, or if a refusal ends the connection.
+    async fn run(self: &Rc<Self>, input: Input, reply: Reply<'_>) -> Result<(), Failure> {
+        let outputs = self.membership.machine.borrow_mut().step(input, &self.situation());
+        for output in outputs {
+            self.perform(output, reply).await?;
+        }
+        Ok(())
+    }
+
+    fn situation(&self) -> Situation {
+        let link = self.link();
+        Situation {
+            connection: match link.connection() {
+                Connection::Open => membership::Connection::Open,
+                Connection::Offline => membership::Connection::Waiting,
+                Connection::Closed => membership::Connection::Closed,
+                Connection::Connecting => membership::Connection::Connecting,
+            },
+            is_reachable: link.is_reachable(),
+            leads: link.is_leading(),
+            has_endpoint: true,
+            has_token: self.route.uses_token(),
+            can_check: self.answer().renewal_token.is_some(),
+            can_hold: self.notes.get().is_some() && !self.knows_user(),
+            can_relay: false,
+            clocks: None,
+        }
+    }
+
+    async fn perform(self: &Rc<Self>, output: Output, reply: Reply<'_>) -> Result<(), Failure> {
+        let link = self.link();
+        match (output, reply) {
+            (Output::Ask(purpose), _) => self.start_request(purpose),
+            (Output::Wait(timer, ms), _) => self.start_timer(timer, sleep_until(now_ms() + ms)),
+            (Output::BackOff { failures, pause_ms }, _) => {
+                let back_off = Pause::after(failures.min(MAX_DOUBLINGS));
+                self.start_timer(Timer::Retry, sleep_until(now_ms() + pause_ms).then(move |()| back_off.wait()));
+            }
+            (Output::Refuse(refusal), _) => return Err(failure_of(refusal)),
+            (Output::Adopt, Reply::Answer(answer)) => self.adopt(answer.clone()).await?,
+            (Output::Confirm, Reply::Answer(answer)) => self.confirm(answer).await?,
+            (Output::Finish, _) => Box::pin(self.run(Input::Finished, reply)).await?,
+            (Output::Renewed, _) => self.membership.renewed.borrow_mut().wake(),
+            (Output::ReplaceGrant, _) => self.replace_grant(),
+            (Output::Suspend { .. }, _) => {
+                self.report(link.client().map(|client| client.commands.send(Command::SuspendGrant)));
+            }
+            (Output::Hold, _) => {
+                // The crate's tabs share no grant, so this one takes that of the renewal.
+                self.replace_grant();
+                self.report(self.hold_appends(true).await);
+            }
+            (Output::NoteRefusal, _) => self.note_refusal(),
+            (Output::Report, Reply::Refused(refused)) => link.report(refused.failure.clone()),
+            (Output::Failing { .. }, _) => link.set_lacks_access(true),
+            (Output::Recovered, _) => link.set_lacks_access(false),
+            (Output::Halt, Reply::Refused(refused)) => return Err(self.halt(refused).await),
+            (Output::HaltForOtherUser, Reply::Refused(refused)) => {
+                return Err(self.halt_for_other_user(refused.user.clone()).await);
+            }
+            // The crate does not ask the nodes about a deletion, so only the endpoint can tell.
+            (Output::AskNodes, _) => self.notify(Input::StreamDoubted).await,
+            (Output::HaltIfDeleted, _) => {}
+            // The end of the connection has ended every wait.
+            (Output::Abandon, _) => {}
+            (Output::RenewByLeader | Output::LookUpByLeader, _) => unreachable!("the crate cannot relay"),
+            (Output::Adopt | Output::Confirm | Output::Report | Output::Halt | Output::HaltForOtherUser, _) => {
+                unreachable!("these follow only their kind of reply")
+            }
+        }
+        Ok(())
+    }
+
+    fn start_request(self: &Rc<Self>, purpose: Purpose) {
+        let source = Rc::clone(self);
+        self.link().spawn(async move {
+            match purpose {
+                Purpose::Rights => source.check_rights().await,
+                // The machine has taken the outcome.
+                _ => drop(source.ask(purpose, None).await),
+            }
+        });
+    }
+
+    fn start_timer(self: &Rc<Self>, timer: Timer, waiting: impl Future<Output = ()> + 'static) {
+        let (source, (waiting, handle)) = (Rc::clone(self), abortable(waiting));
+        if let Some(earlier) = self.membership.timers.borrow_mut().insert(timer, handle) {
+            earlier.abort();
+        }
+        self.link().spawn(async move {
+            if waiting.await.is_ok() {
+                source.notify(Input::Elapsed(timer)).await;
+            }
+        });
+    }
+
+    fn replace_grant(self: &Rc<Self>) {
+        self.link().spawn(Rc::clone(self).renew_and_offer());
+    }
+
+    async fn adopt(&self, mut answer: Answer) -> Result<(), Failure> {
+        let (known, client) = (self.answer(), self.link().client()?);
         if !answer.authors.is_object() {
             answer.authors = known.authors.clone();
             answer.json["authors"] = known.authors.clone();
         }
-        let client = self.link().client().map_err(Failed::ForGood)?;
         match self.save(&answer).await {
             // No append may be sealed under a key that a successor could not find.
-            Err(failure) if answer.seat().newest_key != known.seat().newest_key => return Err(failure.into()),
-            Err(failure) => self.link().report(failure),
-            Ok(()) => {}
+            Err(failure) if answer.seat().newest_key != known.seat().newest_key => return Err(failure),
+            saved => self.report(saved),
         }
         apply(&client, &answer)?;
-        let answer = Rc::new(answer);
-        self.latest.replace(Rc::clone(&answer));
+        self.latest.replace(Rc::new(answer));
         self.answers.borrow_mut().wake();
-        self.confirm(&answer).await
+        Ok(())
     }
 
     /// Stores an answer of this user's stream, for its successor and for an offline start.
@@ -172,86 +288,6 @@ impl Source {
         Ok(visits.save(answer).await?)
     }
 
-    /// One request. Its answer is for this connection's user and stream.
-    pub(super) async fn ask(self: &Rc<Self>, extra: Option<(&str, Value)>, timeout_ms: u64) -> Result<Answer, Failed> {
-        let known = self.answer();
-        let answer = match self.route.ask(Some(&known), true, extra, timeout_ms).await {
-            Ok(answer) => answer,
-            Err(refused) => return Err(self.handle_refusal(refused, &known).await),
-        };
-        match admit(&known.seat(), &answer.seat()) {
-            Admission::OtherUser => Err(self.end_for_user(answer.user()).await),
-            Admission::OtherStream => {
-                // The next connection moves the appends to the new stream.
-                self.confirm(&answer).await?;
-                Err(self.end(stream_changed()))
-            }
-            _ => Ok(answer),
-        }
-    }
-
-    async fn handle_refusal(self: &Rc<Self>, refused: Refused, known: &Rc<Answer>) -> Failed {
-        if let Some(visits) = self.visits() {
-            self.report(visits.note_refusal(&refused).await.map_err(Failure::from));
-        }
-        if refused.is_signed_out() {
-            self.pause().await;
-        }
-        match &refused.user {
-            Some(other) if self.is_holding() && refused.has_failed_other(known) => self.end_for_user(other).await,
-            _ if refused.proves_deletion(known) => self.end_and_forget(refused.failure, Rc::clone(known)).await,
-            _ if is_final(&refused) => self.end(refused.failure),
-            _ => Failed::ForNow(refused.failure),
-        }
-    }
-
-    /// After a 401 the client reads and sends nothing until its user has signed in again.
-    async fn pause(self: &Rc<Self>) {
-        self.report(self.link().client().map(|client| client.commands.send(Command::SuspendGrant)));
-        self.report(self.hold_after_sign_in_ended().await);
-    }
-
-    async fn end_for_user(&self, other: &str) -> Failed {
-        self.report(self.yield_to(other).await);
-        self.end(user_changed())
-    }
-
-    /// The data of a deleted stream leaves the device, unless it has unsent appends.
-    async fn end_and_forget(self: &Rc<Self>, failure: Failure, answer: Rc<Answer>) -> Failed {
-        let Some(remains) = self.remains(&answer) else { return self.end(failure) };
-        match remains.count_unsent().await {
-            Ok(0) => {}
-            Ok(unsent) => return self.end(still_stored(unsent)),
-            Err(unknown) => self.link().report(unknown),
-        }
-        let ended = self.end(failure);
-        let source = Rc::clone(self);
-        // The end of the connection aborts its tasks. After a failure here, the next `connect` deletes the data.
-        spawn_local(async move {
-            let Some(remains) = source.remains(&answer) else { return };
-            if remains.count_unsent().await == Ok(0) {
-                source.report(remains.delete().await);
-            }
-        });
-        ended
-    }
-
-    fn remains<'a>(&'a self, answer: &'a Answer) -> Option<Remains<'a>> {
-        let Storage::Durable { database, user, .. } = &self.storage else { return None };
-        Some(Remains { database, user, visits: self.visits()?, answer })
-    }
-
-    /// A sign-out keeps its own failure.
-    pub(super) fn end(&self, failure: Failure) -> Failed {
-        match self.link().client() {
-            Err(ended) if ended.code == "client/signed-out" => Failed::ForGood(ended),
-            _ => {
-                self.link().halt(failure.clone());
-                Failed::ForGood(failure)
-            }
-        }
-    }
-
     pub(super) fn report(&self, outcome: Result<(), Failure>) {
         if let Err(failure) = outcome {
             self.link().report(failure);
@@ -259,7 +295,11 @@ impl Source {
     }
 }
 
-/// After a 401 the user can still sign in again, for instance in another tab.
-fn is_final(refused: &Refused) -> bool {
-    matches!(refused.kind, Some(Kind::Forbidden | Kind::Deleted))
+fn failure_of(refusal: Refusal) -> Failure {
+    match refusal {
+        Refusal::Closed => closed(),
+        Refusal::OtherUser => user_changed(),
+        Refusal::OtherStream => stream_changed(),
+        Refusal::RolledBack => rolled_back(),
+    }
 }

@@ -14,10 +14,10 @@ use super::device_keys::DeviceKeys;
 use super::refused::{self, Refused};
 use super::rules::{admit, classify, Admission, Kind, Redirect, Reply};
 use super::sign_in::Token;
+use crate::membership::{Input, Purpose};
 use crate::{Callback, Failure};
 
-pub const TIMEOUT_MS: u64 = 30_000;
-pub const CHECK_TIMEOUT_MS: u64 = 15_000;
+pub const TIMEOUT_MS: u64 = Purpose::Renewal.timeout_ms();
 /// A certificate lists every lane that its device could ever write. This is above 64 of them with 16,384 lanes each.
 const MAX_ANSWER_BYTES: usize = 64 << 20;
 /// A longer `Retry-After` is shortened to this.
@@ -87,18 +87,18 @@ impl Route {
         self.request_answer(fields, stored, timeout_ms).await
     }
 
-    /// Whether the endpoint would give the rights and the number of erasure orders of `stored` again.
-    pub async fn is_current(&self, stored: &Answer, has_written: bool) -> Result<bool, Refused> {
+    /// Asks whether the endpoint would give the rights and the number of erasure orders of `stored` again.
+    pub async fn check(&self, stored: &Answer, has_written: bool) -> Result<Input, Refused> {
         let mut fields = self.keys.request.clone();
         fields["isCheck"] = true.into();
         fields["hasWritten"] = has_written.into();
-        let Accepted { body, .. } = self.exchange(fields, Some(stored), CHECK_TIMEOUT_MS).await?;
+        let Accepted { body, .. } = self.exchange(fields, Some(stored), Purpose::Rights.timeout_ms()).await?;
         let erasures = body["erasures"].as_u64().or_else(|| body["facts"]["erasures"].as_u64());
-        let has_same_rights = match body["isCurrent"].as_bool() {
+        let is_current = match body["isCurrent"].as_bool() {
             Some(is_current) => is_current,
             None => admit(&stored.seat(), &Answer::parse(body)?.seat()) == Admission::SameRights,
         };
-        Ok(has_same_rights && erasures.unwrap_or(0) <= stored.erasures())
+        Ok(Input::Checked { is_current, has_new_orders: erasures.unwrap_or(0) > stored.erasures() })
     }
 
     /// Adds what only this device knows about the answer, so that it is stored too.

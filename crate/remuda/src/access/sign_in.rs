@@ -4,6 +4,8 @@ use base64::prelude::{Engine, BASE64_URL_SAFE_NO_PAD};
 use serde_json::{json, Value};
 use sha2::{Digest, Sha256};
 
+use crate::membership::evidence::SignIn;
+
 /// The digests of a token and of the user whom it names.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Token {
@@ -30,30 +32,9 @@ impl Token {
     }
 }
 
-/// A `sessionId` from `authorize`.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct SignIn {
-    /// Identifies the owner's key. Digests under different keys cannot be compared.
-    name: String,
-    digest: String,
-}
-
 impl SignIn {
-    pub fn parse(json: &Value) -> Option<Self> {
-        Some(Self { name: json["name"].as_str()?.to_owned(), digest: json["digest"].as_str()?.to_owned() })
-    }
-
-    pub fn to_json(&self) -> Value {
+    pub(super) fn to_json(&self) -> Value {
         json!({ "name": self.name, "digest": self.digest })
-    }
-}
-
-/// Whether there is evidence that the sign-in of an answer has ended before a later one.
-/// A 401 between them is such evidence, unless the same `sessionId` has returned.
-pub fn has_ended(before: Option<&SignIn>, after: Option<&SignIn>, was_refused: bool) -> bool {
-    match before.zip(after).filter(|(before, after)| before.name == after.name) {
-        Some((before, after)) => before.digest != after.digest,
-        None => was_refused,
     }
 }
 
@@ -75,22 +56,5 @@ mod tests {
     fn a_renewed_token_has_the_same_subject() {
         assert_eq!(jwt("alice", "1").subject, jwt("alice", "2").subject);
         assert_ne!(jwt("alice", "1").subject, jwt("bob", "1").subject);
-    }
-
-    #[test]
-    fn only_another_session_id_or_a_401_ends_a_sign_in() {
-        let sign_in = |name, digest| SignIn::parse(&json!({ "name": name, "digest": digest }));
-        let first = sign_in("key", "first");
-        for (after, expected) in [
-            (sign_in("key", "first"), [false, false]),
-            (sign_in("key", "second"), [true, true]),
-            (sign_in("other key", "second"), [false, true]),
-            (None, [false, true]),
-        ] {
-            assert_eq!(
-                [false, true].map(|was_refused| has_ended(first.as_ref(), after.as_ref(), was_refused)),
-                expected
-            );
-        }
     }
 }

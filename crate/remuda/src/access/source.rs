@@ -17,6 +17,7 @@ use web_sys::Url;
 
 use super::answer::{invalid, Answer, DataKey};
 use super::confirmation::Confirmation;
+use super::renewal::Membership;
 use super::request::Route;
 use super::start_plan::Plan;
 use super::visit::Visits;
@@ -24,7 +25,6 @@ use super::{stored, succession, Member, DATABASE};
 use crate::authors::Authors;
 use crate::connection::link::Link;
 use crate::connection::progress::Waiters;
-use crate::turns::Turns;
 use crate::{
     Addresses, Callback, ChainNodes, Client, Config, Credentials, Failure, Keyring, PlainLoopback, Remuda, StalePolicy,
     Storage, VoidPolicy,
@@ -43,7 +43,7 @@ pub struct Source {
     pub(super) storage: Storage,
     /// Whether the application has chosen the storage, and so the user.
     pub(super) is_user_given: bool,
-    /// The latest answer that gave the client a grant.
+    /// The latest answer that the client has adopted.
     pub(super) latest: RefCell<Rc<Answer>>,
     /// The tasks that wait for the next one.
     pub(super) answers: RefCell<Waiters>,
@@ -55,7 +55,7 @@ pub struct Source {
     pub(super) erasing: RefCell<BTreeSet<Bytes32>>,
     pub(super) erasing_waiters: RefCell<Waiters>,
     pub(super) confirmation: Confirmation,
-    pub(super) renewals: Turns,
+    pub(super) membership: Membership,
 }
 
 impl Source {
@@ -80,7 +80,7 @@ impl Source {
             erasing: RefCell::default(),
             erasing_waiters: RefCell::default(),
             confirmation: Confirmation::new(plan),
-            renewals: Turns::default(),
+            membership: Membership::default(),
         })
     }
 
@@ -93,7 +93,7 @@ impl Source {
         Rc::clone(&self.latest.borrow())
     }
 
-    /// Resolves once the endpoint has given another grant after this call.
+    /// Resolves once the endpoint has given another such answer after this call.
     pub fn next_answer(&self) -> impl Future<Output = ()> + Unpin + use<> {
         self.answers.borrow_mut().next()
     }

@@ -69,6 +69,16 @@ impl Link {
         self.progress.borrow().network.is_reachable
     }
 
+    /// That of the engine, whatever the access endpoint does.
+    pub fn connection(&self) -> Connection {
+        self.client().map_or(Connection::Closed, |_| self.progress.borrow().network.status.connection)
+    }
+
+    /// Resolves once [`Self::connection`] or [`Self::is_reachable`] has changed in an open client.
+    pub fn network_changed(&self) -> impl Future<Output = ()> + Unpin + use<> {
+        self.progress.borrow_mut().network_waiters.next()
+    }
+
     pub fn is_open(&self) -> bool {
         self.progress.borrow().network.status.connection == Connection::Open
     }

@@ -92,6 +92,9 @@ pub struct Progress {
     #[cfg(feature = "access")]
     pub connection_waiters: Waiters,
     pub network: Network,
+    /// Woken at each change of the engine's connection, or of whether the provider can reach it.
+    #[cfg(feature = "access")]
+    pub network_waiters: Waiters,
     /// Whether the last request for a grant has failed. No session opens without one.
     lacks_access: bool,
     pub(super) listeners: Listeners,
@@ -139,6 +142,12 @@ impl Progress {
         }
         match news {
             News::Network(network) => {
+                #[cfg(feature = "access")]
+                if network.is_reachable != self.network.is_reachable
+                    || network.status.connection != self.network.status.connection
+                {
+                    self.network_waiters.wake();
+                }
                 self.network = network;
                 self.show_status();
             }

@@ -13,7 +13,7 @@ use crate::options::{count, flag, optional, text};
 use crate::thrown::thrown;
 
 /// A value that the page has parsed.
-struct Parsed(JsValue);
+pub struct Parsed(pub JsValue);
 
 impl Json for Parsed {
     fn member(&self, name: &str) -> Option<Self> {
@@ -72,7 +72,7 @@ fn redirect(given: &JsValue) -> Result<Redirect, JsValue> {
     Ok(Redirect { address: text(given, "address")?, page: text(given, "page")?, is_token_known })
 }
 
-fn seat(answer: JsValue) -> Result<Seat, JsValue> {
+pub fn seat(answer: JsValue) -> Result<Seat, JsValue> {
     let meaning = "The access endpoint's answer has no valid `grant`. Give the page and the endpoint the same release.";
     Seat::read(&Parsed(answer))
         .ok_or_else(|| thrown(&Failure::new("client/access-invalid", Remedy::FixRequest, meaning)))

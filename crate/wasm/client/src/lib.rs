@@ -10,6 +10,7 @@ mod earlier;
 mod endpoint;
 mod erasure;
 mod group;
+mod membership;
 mod observer;
 mod options;
 mod outbox;

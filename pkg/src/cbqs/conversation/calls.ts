@@ -1,4 +1,4 @@
-/** The bodies of `MessageActions`, and the code of lists. Neither a first text nor a loop needs them. */
+/** The bodies of `MessageActions`, and the code of lists, dialogs and outages. Neither a first text nor a loop needs them. */
 import { type Abortable, abortable } from "../../common/abort.js";
 import { invalid } from "../../common/arguments.js";
 import { companionOf } from "../../common/companion.js";
@@ -16,6 +16,8 @@ import { Conversation } from "./conversation.js";
 import { notAuthor, offlineError, viewerError } from "./errors.js";
 import { planList } from "./plans.js";
 
+export { askInDialog } from "../ask-user.js";
+export { haltIfDeleted, isDeleted } from "../deletion.js";
 export { dismiss } from "../dismiss.js";
 export { findErased } from "../erased-positions.js";
 export { readChanges } from "./change-loop.js";

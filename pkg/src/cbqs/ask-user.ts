@@ -1,6 +1,6 @@
 /** The default of `onDisputed`: the browser's own dialog, which needs no markup, style or content security policy. */
 
-import type { Changes } from "../cbqs/session.js";
+import type { Changes } from "./session.js";
 
 /** Cancelling deletes nothing, because a browser may also cancel a dialog that it does not show. */
 export async function askInDialog(changes: Changes): Promise<boolean | undefined> {
