@@ -18,6 +18,7 @@ mod held;
 mod marks;
 mod member;
 mod orders;
+mod originals;
 mod packed_places;
 mod page;
 mod provider_request;

@@ -2,6 +2,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { BrowserContext, Page } from "@playwright/test";
+import { recoverStream } from "remuda/admin";
 import { put, startHosted } from "../support/hosted.js";
 import { expect, type Programs, test } from "../support/programs.js";
 import { APP, history, PRIVATE, shows, type Team } from "../support/rust-app.js";
@@ -171,6 +172,38 @@ test("a page erases the messages of a lane that it does not read", async ({ page
   await send(page, "last");
   await context.route(`${team.host.url}/**`, (route) => route.abort());
   await context.routeWebSocket(/./, (socket) => socket.close());
+  await open(page, team);
+  await expect(page.locator("body")).toContainText("kept");
+  await expect(page.locator("body")).not.toContainText("secret");
+});
+
+test("a page erases a message in the stream that a recovery has replaced", async ({ page, context, programs }) => {
+  const team = await startTeam(programs, context);
+  const chat = await (await team.join("bob")).messages("chat", { through: "now" });
+  for (const text of ["secret", "kept"]) await (await chat.append(text)).durable;
+  let old: unknown;
+  await page.route("**/access", async (route) => {
+    const json = await (await route.fetch()).json();
+    old ??= json;
+    await route.fulfill({ json });
+  });
+  await open(page, team);
+  await shows(page, '"secret"', '"kept"');
+  await page.goto(team.url);
+  await page.unroute("**/access");
+  team.admin = (await recoverStream({ ...team.owner, confirm: () => true })).stream;
+  const owner = await programs.own(team.admin.connect());
+  for await (const { data, position } of await owner.messages("chat", { from: "start", through: "now" }))
+    if (data === "secret") await team.admin.erase(position);
+  const listed = page.waitForResponse("**/erasures");
+  await open(page, team, { lane: "other" });
+  await listed;
+  await send(page, "last");
+
+  // Only the old answer makes a page show its records of the replaced stream.
+  await context.route(`${team.host.url}/**`, (route) => route.abort());
+  await context.routeWebSocket(/./, (socket) => socket.close());
+  await page.route("**/access", (route) => route.fulfill({ json: old }));
   await open(page, team);
   await expect(page.locator("body")).toContainText("kept");
   await expect(page.locator("body")).not.toContainText("secret");

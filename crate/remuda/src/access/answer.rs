@@ -100,6 +100,8 @@ pub struct Facts {
 pub struct StoredAnswer {
     pub grant: StreamGrant,
     pub redirection: Option<Redirection>,
+    /// It also has the place maps.
+    pub redirection_json: Value,
     /// Every key that an answer for this stream has had.
     pub data_keys: Vec<DataKey>,
     pub has_authors: bool,
@@ -189,6 +191,7 @@ impl StoredAnswer {
         Ok(Self {
             grant: decode(json, "grant")?,
             redirection: redirection(json),
+            redirection_json: json["redirection"].clone(),
             data_keys: data_keys(json)?.unwrap_or_default(),
             has_authors: json["hasAuthors"] == true,
             expired_before_ms: json["facts"]["expiredBeforeMs"].as_u64().unwrap_or(0),

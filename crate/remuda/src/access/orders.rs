@@ -92,6 +92,7 @@ impl Source {
         let Outcome::Archive(archive) = client.call(Command::Permit).await? else { return Err(closed()) };
         let page = client.post_to_store(&*archive?, "erasures", after.to_bytes(), link.provider_ms()).await?;
         let orders = client.apply_orders(&page, &authority).await?;
+        self.erase_originals(&orders).await?;
         let mut page = Page { last: None, count: 0, is_applied: true };
         for order in orders.iter() {
             page.last = Some(order.id());

@@ -3,6 +3,7 @@
 use base64::engine::general_purpose::STANDARD;
 use base64::Engine;
 use js_sys::{Promise, Uint8Array};
+use remuda_wire::Bytes32;
 use serde::Deserialize;
 use serde_json::Value;
 use wasm_bindgen::prelude::wasm_bindgen;
@@ -53,12 +54,17 @@ impl Answer {
     }
 
     pub(super) async fn lineage(&self) -> Result<Lineage, Failure> {
-        let mut redirection = self.json["redirection"].clone();
-        if let Some(packed) = redirection[PACKED].as_str().filter(|packed| !packed.is_empty()) {
-            redirection["places"] = unpack(packed).await.ok_or_else(|| invalid(PACKED))?;
-        }
-        Lineage::parse(self.stream_id(), &redirection)
+        lineage_of(self.stream_id(), &self.json["redirection"]).await
     }
+}
+
+/// Takes the `redirection` of an answer for that stream.
+pub(super) async fn lineage_of(stream_id: Bytes32, given: &Value) -> Result<Lineage, Failure> {
+    let mut redirection = given.clone();
+    if let Some(packed) = given[PACKED].as_str().filter(|packed| !packed.is_empty()) {
+        redirection["places"] = unpack(packed).await.ok_or_else(|| invalid(PACKED))?;
+    }
+    Lineage::parse(stream_id, &redirection)
 }
 
 async fn unpack(packed: &str) -> Option<Value> {

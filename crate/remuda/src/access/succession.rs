@@ -130,11 +130,9 @@ async fn drain(
     answer: &Answer,
     lanes: &StoredLanes,
 ) -> Result<(), Failure> {
-    let stream_id = &old.grant.stream_id;
     let is_verified = is_replaced(old, answer);
     // The database also has the streams of other tenants.
-    let is_named = answer.redirection.iter().flat_map(|it| &it.predecessors).any(|it| it.stream_id == *stream_id);
-    if !is_verified && !is_named {
+    if !is_verified && !is_named(old, answer) {
         return Ok(());
     }
     let (store, earlier) = open_outbox(database, user, old).await?;
@@ -225,7 +223,7 @@ impl Signer for DeviceSigner<'_> {
 }
 
 /// The last answers for the user's other streams. Newest first, because a later outbox has taken over the earlier ones.
-async fn earlier_answers(source: &Source) -> Result<Vec<StoredAnswer>, Failure> {
+pub(super) async fn earlier_answers(source: &Source) -> Result<Vec<StoredAnswer>, Failure> {
     let Some(notes) = source.notes.get() else { return Ok(Vec::new()) };
     let mut answers = stored::answers(notes).await?;
     answers.retain(|old| old.grant.stream_id != source.answer().stream_id());
@@ -246,8 +244,13 @@ async fn stored_lanes(source: &Source) -> Result<StoredLanes, Failure> {
 }
 
 /// Whether the owner has signed that the stream of `answer` succeeds that of `old`.
-fn is_replaced(old: &StoredAnswer, answer: &Answer) -> bool {
+pub(super) fn is_replaced(old: &StoredAnswer, answer: &Answer) -> bool {
     answer.redirection.as_ref().is_some_and(|now| now.signer(&old.grant, old.redirection.as_ref()).is_some())
+}
+
+/// Whether `answer` lists the stream of `old` as a predecessor, with or without the owner's signature.
+pub(super) fn is_named(old: &StoredAnswer, answer: &Answer) -> bool {
+    answer.redirection.iter().flat_map(|it| &it.predecessors).any(|it| it.stream_id == old.grant.stream_id)
 }
 
 fn former(old: &StoredAnswer, answer: &Answer, lanes: &StoredLanes) -> Result<Former, Failure> {

@@ -10,6 +10,10 @@ use super::position::{self, counted_prefix, ranked_prefix, UNKNOWN_PREFIX};
 use crate::access::{decode, invalid};
 use crate::{Failure, ReadItem};
 
+/// The first digit of a place in an erasure order, if a restore has lost its record (`spec/ERASURE.md`).
+const LOST_MARK: u64 = 8;
+const MARK_SHIFT: u32 = 60;
+
 /// A stream and its predecessors, oldest first.
 #[derive(Debug)]
 pub struct Lineage(Vec<Stream>);
@@ -87,13 +91,33 @@ impl Lineage {
     /// The point of the current stream after a position's record. Without a copy, it follows the last copy before it.
     /// `None` for a position of another history.
     pub fn end_of(&self, position: &str) -> Option<StreamPoint> {
+        let mut moves = self.moves_since(position)?.iter();
+        moves.try_fold(position::end(position)?, |end, from| Some(end_of_copies(from.runs.as_ref()?, end)))
+    }
+
+    /// The place in the replaced stream of `former` of a record that an erasure order of the current stream names.
+    pub fn erased_in(&self, former: &Self, lane_id: &Bytes32, place: StreamPoint) -> Option<StreamPoint> {
+        if place.broker_epoch >> MARK_SHIFT != LOST_MARK {
+            let former_id = former.0.last()?.id;
+            let generation = self.0.iter().position(|stream| stream.id == former_id)?;
+            let mut moves = self.0[generation..self.0.len() - 1].iter().rev();
+            return moves.try_fold(place, |copy, from| original_of(from.runs.as_ref()?, copy));
+        }
+        // A restore has lost the record, so the order has its position. The end of the lane is that position's prefix.
+        let lane = lane_id.to_string();
+        let first = StreamPoint { broker_epoch: place.broker_epoch ^ (LOST_MARK << MARK_SHIFT), ..place };
+        let position = position::join(&lane[lane.len() - UNKNOWN_PREFIX.len()..], first, &Bytes32::ZERO);
+        former.moves_since(&position)?.iter().try_fold(first, |original, from| copy_of(from.runs.as_ref()?, original))
+    }
+
+    /// The predecessors from the one with a position's record on. `None` for a position of another history.
+    fn moves_since(&self, position: &str) -> Option<&[Stream]> {
         let (position, current) = (self.current_form(position), self.0.len() - 1);
         let generation = match position::prefix(&position) {
             UNKNOWN_PREFIX if current > 0 => current,
             prefix => self.0.iter().position(|stream| stream.prefix == prefix)?,
         };
-        let mut moves = self.0[generation..current].iter();
-        moves.try_fold(position::end(&position)?, |end, from| Some(end_of_copies(from.runs.as_ref()?, end)))
+        Some(&self.0[generation..current])
     }
 
     /// The prefix of the stream in which a record was first appended, and its place there.
@@ -114,6 +138,12 @@ fn original_of(runs: &[Run], copy: StreamPoint) -> Option<StreamPoint> {
     let run = runs[..runs.partition_point(|run| run.copy <= copy)].last()?;
     let offset = distance(run.copy, copy).filter(|offset| *offset < run.count)?;
     Some(advance(run.original, offset))
+}
+
+fn copy_of(runs: &[Run], original: StreamPoint) -> Option<StreamPoint> {
+    let run = runs[..runs.partition_point(|run| run.original <= original)].last()?;
+    let offset = distance(run.original, original).filter(|offset| *offset < run.count)?;
+    Some(advance(run.copy, offset))
 }
 
 /// The point after the copies of the records before `end`.
@@ -183,6 +213,30 @@ mod tests {
             text(PREFIXES[2], 0, 16),
         ];
         assert_eq!([11, 12, 13, 14, 15, 16].map(|sequence| position_in(&lineage(), sequence)), expected);
+    }
+
+    fn at(broker_epoch: u64, next_sequence: u64) -> StreamPoint {
+        StreamPoint { broker_epoch, next_sequence }
+    }
+
+    #[test]
+    fn an_erased_copy_leads_to_its_original_in_each_replaced_stream() {
+        let erased_in = |id, sequence| lineage().erased_in(&Lineage::first(id), &MESSAGE, at(0, sequence));
+        assert_eq!([12, 15, 16].map(|it| erased_in(STREAMS[0], it)), [Some(at(1, 10)), None, None]);
+        assert_eq!([12, 15, 16].map(|it| erased_in(STREAMS[1], it)), [Some(at(0, 2)), Some(at(0, 5)), None]);
+        assert_eq!(erased_in(MESSAGE, 12), None);
+    }
+
+    #[test]
+    fn an_erased_record_that_a_restore_has_lost_is_found_by_its_position() {
+        let erased = |prefix: &str, epoch: u64, sequence| {
+            let lane_id = decode(&json!({ "lane": format!("{prefix:f>64}") }), "lane").unwrap();
+            Lineage::first(MESSAGE).erased_in(&lineage(), &lane_id, at(epoch | (8 << 60), sequence))
+        };
+        assert_eq!(erased(PREFIXES[2], 0, 20), Some(at(0, 20)));
+        assert_eq!(erased(PREFIXES[0], 1, 11), Some(at(0, 13)));
+        assert_eq!(erased(PREFIXES[0], 1, 12), None);
+        assert_eq!(erased("000044444444", 0, 1), None);
     }
 
     #[test]
