@@ -15,6 +15,8 @@ use crate::{pages, playwright, process};
 
 /// The crate whose program `bench` measures natively.
 const NATIVE: &str = "remuda-testkit";
+/// The npm project of the comparison with Jazz. It is no workspace, so only that benchmark installs it.
+const JAZZ: &str = "tests-wasm/jazz";
 
 /// One line of a measuring program.
 #[derive(Debug, PartialEq)]
@@ -63,6 +65,9 @@ pub fn run(workspace: &Workspace, setup: &Setup, request: &Request) -> Result<()
     }
     let mut package = Vec::new();
     if is_wanted(Side::Package) {
+        if request.file.as_deref().is_none_or(|file| "bench/jazz.ts".contains(file)) {
+            install_jazz(setup)?;
+        }
         package =
             measure("the package in Chromium", &mut playwright::bench(workspace, setup, request.file.as_deref())?)?;
     }
@@ -70,6 +75,13 @@ pub fn run(workspace: &Workspace, setup: &Setup, request: &Request) -> Result<()
     println!();
     package.iter().for_each(|Measured { name, value, unit }| println!("{name:<72} {value:>14} {unit}"));
     Ok(())
+}
+
+/// Runs no install script except that of SQLite, which Jazz's server needs.
+fn install_jazz(setup: &Setup) -> Result<()> {
+    let node = setup.node()?;
+    process::run(node.npm().args(["ci", "--ignore-scripts", "--prefix", JAZZ]))?;
+    process::run(node.npm().args(["rebuild", "better-sqlite3", "--prefix", JAZZ]))
 }
 
 /// The program that measures in wasm on one host.

@@ -23,9 +23,12 @@ export interface Visitor {
 
 export class Application {
   readonly origins: string[] = [];
+  /** The bytes of all answers of the access endpoint. */
+  accessBytes = 0;
+  /** The paths of the files that visitors have requested. */
+  readonly requested = new Set<string>();
   readonly #visitors = new Map<string, Visitor>();
-  readonly #page = sirv(PAGE_BUILD, { maxAge: 3_600 });
-  readonly #crate = sirv(join(APP, "dist"), { maxAge: 3_600 });
+  readonly #folders: ReturnType<typeof sirv>[];
   readonly #access = accessHandler({
     stream: ({ url }) => this.#visitorAt(new URL(url).origin).stream,
     // The crate's page sends no token.
@@ -35,8 +38,13 @@ export class Application {
     }),
   });
 
-  static async start(programs: Programs): Promise<Application> {
-    const application = new Application();
+  private constructor(folders: string[]) {
+    this.#folders = folders.map((folder) => sirv(folder, { maxAge: 3_600 }));
+  }
+
+  /** A file comes from the first of the `folders` that has it. */
+  static async start(programs: Programs, folders = [PAGE_BUILD, join(APP, "dist")]): Promise<Application> {
+    const application = new Application(folders);
     for (const _ of range(ORIGINS)) {
       const server = createServer((request, response) => application.#serve(request, response));
       await once(server.listen(0, "127.0.0.1"), "listening");
@@ -59,8 +67,18 @@ export class Application {
   }
 
   #serve(request: IncomingMessage, response: ServerResponse): void {
-    if (request.url === "/access") this.#answer(request, response).catch((error) => response.destroy(error));
-    else this.#page(request, response, () => this.#crate(request, response));
+    if (request.url === "/access") {
+      this.#answer(request, response).catch((error) => response.destroy(error));
+      return;
+    }
+    this.requested.add(request.url ?? "/");
+    this.#serveFile(request, response, 0);
+  }
+
+  #serveFile(request: IncomingMessage, response: ServerResponse, index: number): void {
+    const folder = this.#folders[index];
+    if (folder) folder(request, response, () => this.#serveFile(request, response, index + 1));
+    else response.writeHead(404).end();
   }
 
   async #answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
@@ -71,6 +89,8 @@ export class Application {
     const answer = await this.#access(new Request(`${origin}/access`, init));
     const [from, to] = visitor.route.map((url) => new URL(url).host) as [string, string];
     response.writeHead(answer.status, { "content-type": "application/json" });
-    response.end((await answer.text()).replaceAll(from, to));
+    const body = (await answer.text()).replaceAll(from, to);
+    this.accessBytes += Buffer.byteLength(body);
+    response.end(body);
   }
 }
