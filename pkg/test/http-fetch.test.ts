@@ -6,7 +6,7 @@ import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { gzipSync } from "node:zlib";
 import { expect, onTestFinished, test } from "vitest";
-import { httpFetch } from "../src/node/http-fetch.js";
+import { httpFetch, httpFetchText } from "../src/node/http-fetch.js";
 
 async function serve(listener: RequestListener): Promise<string> {
   const server = createServer(listener);
@@ -93,4 +93,18 @@ test("a reader that cancels closes the connection", async () => {
   expect((await reader?.read())?.value).toEqual(Uint8Array.of(120));
   await reader?.cancel();
   await expect(closed).resolves.toEqual([]);
+});
+
+test("the deferred answer to a text behaves as a Response", async () => {
+  const url = await serve(async (request, response) => {
+    if (request.url === "/moved") response.writeHead(307, { location: "/" }).end();
+    else response.writeHead(200, { "x-seen": `${request.headers.authorization}` }).end(`${await request.toArray()}`);
+  });
+  const init = { method: "POST", headers: { authorization: "a" }, body: "text", signal: new AbortController().signal };
+  const response = await httpFetchText(url, init);
+  expect([response.status, response.headers.get("X-Seen"), response.headers.get("other")]).toEqual([200, "a", null]);
+  expect([response instanceof Response, response.ok, response.headers.has("x-seen")]).toEqual([true, true, true]);
+  expect(await response.text()).toBe("text");
+  await expect(httpFetchText(`${url}/moved`, init)).rejects.toThrow(TypeError);
+  await expect(httpFetchText(url.replace("//", "//user:secret@"), init)).rejects.toThrow(TypeError);
 });

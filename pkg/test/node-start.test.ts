@@ -66,3 +66,23 @@ test.each([
   const { stdout } = await promisify(execFile)(process.execPath, ["--input-type=module", "-e", source], { cwd: ROOT });
   expect([stdout.trim(), modes]).toEqual(["client/access-denied", [mode]]);
 });
+
+test("an access request with the status 200 does not load fetch", async () => {
+  const server = createServer((_, response) =>
+    response.writeHead(200, { "content-type": "application/json" }).end("{}"),
+  );
+  onTestFinished(() => server.close().closeAllConnections());
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  const source = `import { subscribe } from "node:diagnostics_channel";
+    import { connect } from "./dist/node.js";
+    import { httpFetchText } from "./dist/node/http-fetch.js";
+    const url = "http://127.0.0.1:${(server.address() as AddressInfo).port}";
+    const init = { method: "POST", headers: {}, body: "", signal: new AbortController().signal };
+    const { headers, body } = await httpFetchText(url, init);
+    headers.get("content-type");
+    await body.getReader().read();
+    subscribe("http.client.response.finish", () => console.log(Symbol.for("undici.globalDispatcher.1") in globalThis));
+    await connect(url).catch(({ code, cause }) => console.log(code, cause instanceof Response));`;
+  const { stdout } = await promisify(execFile)(process.execPath, ["--input-type=module", "-e", source], { cwd: ROOT });
+  expect(stdout.trim().split("\n")).toEqual(["false", "client/access-invalid true"]);
+});

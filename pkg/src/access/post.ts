@@ -99,7 +99,7 @@ async function fetchAndFollow(url: URL, init: RequestInit, maxBytes: number, sen
 /** Null for a redirect. */
 async function fetchDirectly(url: URL, init: RequestInit, maxBytes: number, send?: Send): Promise<Fetched | null> {
   // One user's limit must not hold up the other users of this process.
-  const scope = `${url.href} ${new Headers(init.headers).get("authorization")}`;
+  const scope = `${url.href} ${(init.headers as Record<string, string>).authorization}`;
   const response = await pacedFetch(url.href, { ...init, redirect: "manual" }, scope, send);
   if (!isRedirect(response)) return { response, bytes: await readBounded(response, maxBytes), isRedirected: false };
   await response.body?.cancel();

@@ -15,7 +15,7 @@ import { restartable } from "../../common/restart.js";
 import type { Send } from "../../common/retry-after.js";
 import type { HolderKey } from "../../keys/holder-key.js";
 import { readWasm } from "../../node/files.js";
-import { httpFetch, mayFetchBeConfigured } from "../../node/http-fetch.js";
+import { httpFetchText, mayFetchBeConfigured } from "../../node/http-fetch.js";
 import { openClient, withFolder } from "../../node/open.js";
 import { spawn } from "../../node/spawn.js";
 
@@ -29,7 +29,7 @@ function connect(target: ConnectOptions | string | URL, access: AccessOptions = 
     if (durable && given.worker) throw invalid("worker", "left out with `storage: { path }`", given.worker);
     const options = given && { ...given, storage, ...(durable && { profile: durable.profile, worker: spawn }) };
     const remuda = await (isUrl
-      ? base.connect(target, { ...options, send: accessSender() } as AccessOptions)
+      ? base.connect(target, { ...options, send: sendAccess } as AccessOptions)
       : base.connect(options as ConnectOptions));
     // Clients of two folders must not exchange edits as tabs do.
     return Object.assign(remuda, { identity: remuda.identity + (durable?.path ?? "") });
@@ -37,11 +37,7 @@ function connect(target: ConnectOptions | string | URL, access: AccessOptions = 
 }
 
 /** The application may configure `fetch` after it has connected, so each request looks again. */
-function accessSender(): Send {
-  // The first look must come before this package uses `Headers`, which loads `fetch`.
-  mayFetchBeConfigured();
-  return (url, init) => (mayFetchBeConfigured() ? fetch(url, init) : httpFetch(url, init));
-}
+const sendAccess: Send = (url, init) => (mayFetchBeConfigured() ? fetch(url, init) : httpFetchText(url, init));
 
 /** Adds the `storage` option to a function that makes or reads a stored key. */
 function inFolder<Key>(stored: (name?: string, options?: KeyOptions) => Promise<Key>): typeof stored {
