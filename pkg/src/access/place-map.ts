@@ -16,7 +16,7 @@ export function placeMapsMessage(
   return new TextEncoder().encode(`remuda/place-maps/v1\n${JSON.stringify([context, streamId, issuedAtMs, fields])}`);
 }
 
-/** The id of a copy whose own id another copy has. Two authors may use one id, but the owner cannot. */
+/** The id of a split record's part. Through release 0.8.0, also that of a copy whose own id an earlier copy had. */
 export function substituteId(messageId: string, place: PlaceKey): string {
   return bytesToHex(keccak256(new TextEncoder().encode(`remuda/substitute-id/v1\n${messageId}${place}`)));
 }

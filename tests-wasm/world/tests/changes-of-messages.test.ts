@@ -303,3 +303,20 @@ test("a list around a recent message has earlier ones, and a loop of changes use
   expect(changes.map(({ message }) => message)).toEqual(positions.slice(11, 31));
   expect(world.network.requests.length - before).toBeLessThanOrEqual(4);
 });
+
+for (const kind of CLASSES)
+  test(`messages of a ${kind} stream that share an id keep their edits and positions in a recovery`, async (world) => {
+    const { team, recover } = await startDesk(world, kind);
+    const positions: string[] = [];
+    for (const user of ["ada", "ben", "cy"]) {
+      const chat = await (await team.join(user)).messages("chat");
+      const { position } = await (await chat.append("old", { messageId: "ab".repeat(32) })).durable;
+      await (await chat.edit(await chat.get(position), user)).durable;
+      positions.push(position);
+    }
+    await recover();
+
+    const list = await openList(world, await team.join("dan"), "chat");
+    await list.shows(["ada (edited)", "ben (edited)", "cy (edited)"]);
+    expect(list.entries.map(({ message }) => message.position)).toEqual(positions);
+  });

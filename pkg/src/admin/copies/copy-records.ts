@@ -7,7 +7,6 @@ import { epochOf, erasedItem, isAppended, type PlacedItem, placeOf } from "../..
 import type { Remuda } from "../../cbqs/remuda.js";
 import { storeClient } from "../../cbqs/store/client.js";
 import type { AppendRecord, GapItem, RecordItem, StandardRecordItem } from "../../cbqs/types.js";
-import { randomId } from "../../common/hex.js";
 import { type PlaceKey, placeKey } from "../../common/place.js";
 import { adminError } from "../base/error.js";
 import type { StreamClass } from "../base/types.js";
@@ -20,7 +19,7 @@ import { readToEnd } from "../records/read-records.js";
 import { Tally } from "../records/tally.js";
 import type { MigrationResult } from "../state/state.js";
 import type { Splitter } from "./copy-parts.js";
-import { RecordSender } from "./record-sender.js";
+import { RecordSender, type WithNewHolder } from "./record-sender.js";
 import { type Origin, SentRecords } from "./sent-records.js";
 import type { SnapshotReach } from "./snapshot-reach.js";
 
@@ -37,6 +36,7 @@ export interface RecordCopy {
   /** Null in a dry run, like `end`. */
   target: Remuda | null;
   end: End | null;
+  withNewHolder: WithNewHolder;
   deliveryClass: StreamClass;
   lanes: LaneCopy[];
   /** Whether records that no key decrypts are counted and left behind. Otherwise they end the copy. */
@@ -112,23 +112,19 @@ export async function copyRecords(
   }
   await copy.begin();
 
-  const sender = new RecordSender(target, progress);
-  const send = async (
-    origin: Origin | null,
-    record: Copy & { lane: string },
-    substitute: () => string,
-  ): Promise<void> => {
+  const sender = new RecordSender(target, progress, copy.withNewHolder);
+  const send = async (origin: Origin | null, record: Copy & { lane: string }): Promise<void> => {
     // Both calls take their turn at once, so they see the lanes of an archive in one order.
-    await Promise.all([sent.add(origin, record.lane, record.payload), sender.send(record, substitute)]);
+    await Promise.all([sent.add(origin, record.lane, record.payload), sender.send(record)]);
   };
   const sendOriginal = async (original: Original): Promise<void> => {
     const lane = lanes.get(original.lane) as string;
     if (copy.reaches?.get(lane)?.startsBatch(placeOf(original))) await sender.endBatch(lane);
-    await send(originOf(original), { ...recordOf(original, copy), lane }, () => substituteOf(original));
+    await send(originOf(original), { ...recordOf(original, copy), lane });
   };
   await originals.drain(sendOriginal, copyArchives, async (record, place) => {
     if (copy.reaches?.get(record.lane)?.startsBatch(place)) await sender.endBatch(record.lane);
-    if (!(await present.remove(record.lane, record.payload))) await send(null, record, randomId);
+    if (!(await present.remove(record.lane, record.payload))) await send(null, record);
   });
   await sender.flush();
 
@@ -313,6 +309,7 @@ async function* copiesIn(
     if (isAppended(item) && copied.has(item.lane)) yield item as Original;
 }
 
+/** A copy that an earlier release has begun can have this id. */
 function substituteOf(original: Original): string {
   return substituteId(original.messageId, placeOf(original));
 }

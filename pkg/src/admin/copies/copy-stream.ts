@@ -1,5 +1,6 @@
 /** The default copy of a stream, and its dry run. Each lane without a name gets its old id as its nonce. */
 
+import type { Remuda } from "../../cbqs/remuda.js";
 import { storeClient } from "../../cbqs/store/client.js";
 import { abortable } from "../../common/abort.js";
 import { RemudaError } from "../../common/error.js";
@@ -100,6 +101,7 @@ async function copyContent(from: Side, to: Side | null, progress: Progress, purp
     target,
     deliveryClass,
     end,
+    withNewHolder: (task: (remuda: Remuda) => Promise<void>) => (to as Side).admin.owner.withClient(task),
     lanes,
     skipsUnreadable,
     isStrict: authors?.isStrict === true,

@@ -34,13 +34,13 @@ export class Interruption extends RemudaError {
   }
 }
 
-interface Queued {
-  record: AppendRecord & { messageId: string };
-  /** Gives the id to use if the target knows the record's own with other content. Null once that id is used. */
-  substitute: (() => string) | null;
-}
+type Queued = AppendRecord & { messageId: string };
 
-interface Sent extends Queued {
+/** Runs a task with a new client of the target, which has a holder key of its own. */
+export type WithNewHolder = (task: (remuda: Remuda) => Promise<void>) => Promise<void>;
+
+interface Sent {
+  record: Queued;
   /** Whether the provider may store it only after an earlier record in flight. */
   isFollower: boolean;
   /** Null once it is accepted. */
@@ -68,6 +68,7 @@ export class RecordSender {
   constructor(
     private readonly target: Remuda,
     private readonly progress: Progress,
+    private readonly withNewHolder: WithNewHolder,
   ) {
     this.#port = target.port;
     target.addEventListener("status", ({ detail }) => {
@@ -76,7 +77,7 @@ export class RecordSender {
   }
 
   /** Resolves once the record is in flight. Throws the failure of any earlier record. */
-  send(record: AppendRecord, substitute: () => string): Promise<void> {
+  send(record: AppendRecord): Promise<void> {
     return this.#run(async () => {
       const messageId = record.messageId ?? randomId();
       // The provider would take an equal record of the same date for a retry, and store nothing.
@@ -84,7 +85,7 @@ export class RecordSender {
         await this.#drain();
         await this.target.wait(NEW_DATE_MS);
       }
-      this.#queued.push({ record: { ...record, messageId }, substitute });
+      this.#queued.push({ ...record, messageId });
       await this.#sendQueued();
     });
   }
@@ -134,7 +135,7 @@ export class RecordSender {
     }
   }
 
-  #start({ record, substitute }: Queued): void {
+  #start(record: Queued): void {
     const isFollower = this.#sent.length > 0;
     const after = isFollower ? this.#serial : 0n;
     this.#serial += 1n;
@@ -143,7 +144,7 @@ export class RecordSender {
       this.#accepted.set(record.lane, placeKey(brokerEpoch, sequence));
       return null;
     }, RemudaError.from);
-    this.#sent.push({ record, substitute, isFollower, refusal });
+    this.#sent.push({ record, isFollower, refusal });
     this.#sentBytes += record.payload.length;
   }
 
@@ -167,23 +168,38 @@ export class RecordSender {
     // The session offers no pipelining.
     if (oldest.isFollower && refusal.code === "misuse/queue-full") this.#maxWindow = 1;
     this.#window = Math.min(Math.ceil(this.#window / 2), this.#maxWindow);
-    this.#queued.unshift(...this.#sent.splice(0));
+    this.#queued.unshift(...this.#sent.splice(0).map(({ record }) => record));
     this.#sentBytes = 0;
 
-    const { record, substitute, isFollower } = oldest;
+    const { isFollower } = oldest;
     const { code, remedy } = refusal;
     const isAmbiguous = ["provider/backpressure", "client/no-session", "misuse/queue-full"].includes(code);
     // As the first in flight, it gets its own refusal, if there is one.
     if (isFollower && isAmbiguous) return;
-    if (code === "provider/idempotency-conflict" && substitute) {
-      record.messageId = substitute();
-      oldest.substitute = null;
-    } else if (code === "client/no-session") await this.#interrupt();
+    if (code === "provider/idempotency-conflict") await this.withNewHolder((remuda) => this.#sendFirst(remuda));
+    else if (code === "client/no-session") await this.#interrupt();
     else if (remedy !== "retry" || code === "provider/backpressure") throw refusal;
     else {
       this.progress.wait(refusal.toFailure());
       await this.target.wait(RETRY_MS);
     }
+  }
+
+  /**
+   * Two authors may have used one message id, but a standard stream takes it only once from each holder.
+   * The copy must keep it, because the message's position and its edits name it.
+   */
+  async #sendFirst(holder: Remuda): Promise<void> {
+    // A later run revokes this one's grant, and the new client's grant may be younger than that.
+    if (this.#isInterrupted) await this.#interrupt();
+    const record = this.#queued[0] as Queued;
+    const port: Port<"send"> = holder.port;
+    const sending = port.call("send", [{ ...record, series: { serial: 1n, after: 0n } }]);
+    const refusal = await sending.then(() => null, RemudaError.from);
+    if (refusal?.remedy === "retry" || isOutcomeUnknown(refusal)) await this.#interrupt();
+    if (refusal) throw refusal;
+    this.#queued.shift();
+    this.progress.add("copy", 1, record.payload.length);
   }
 
   async #interrupt(): Promise<never> {
