@@ -14,11 +14,6 @@ impl RequestCounter {
         Self { last: 0 }
     }
 
-    /// The last counter handed out, or zero.
-    pub const fn last(&self) -> u64 {
-        self.last
-    }
-
     /// The next counter, or `None` when the session has no more.
     #[must_use]
     pub fn take(&mut self) -> Option<u64> {

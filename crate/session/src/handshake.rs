@@ -315,11 +315,6 @@ impl Open {
         self.expires_at_ms
     }
 
-    /// The last counter that a request of this session took, or zero.
-    pub const fn last_counter(&self) -> u64 {
-        self.counter.last()
-    }
-
     /// Gives `body` the next counter, whatever became of the request before it. `None` when the session has no more.
     pub fn request(&mut self, body: RequestBody, request_id: Bytes32) -> Option<UnsignedRequest> {
         let counter = self.counter.take()?;

@@ -12,7 +12,6 @@ use remuda_wire::Remedy;
 fn counters_are_contiguous_from_one() {
     let mut counter = RequestCounter::new();
     assert_eq!((0..4).map(|_| counter.take()).collect::<Vec<_>>(), [Some(1), Some(2), Some(3), Some(4)]);
-    assert_eq!(counter.last(), 4);
 }
 
 #[test]

@@ -43,12 +43,6 @@ impl<'a> Transaction<'a> {
         self.effects.borrow_mut().push(Effect(Box::new(effect)));
     }
 
-    /// Discards the changes so far.
-    pub fn roll_back(&self) {
-        self.writes.take();
-        self.effects.take();
-    }
-
     pub(crate) fn into_parts(self) -> (WriteSet, Vec<Effect>) {
         (self.writes.into_inner(), self.effects.into_inner())
     }

@@ -1,9 +1,9 @@
-//! Admission of a provider endpoint to the letter of §4.3, and what a client additionally refuses to dial.
+//! Admission of a provider endpoint to the letter of §4.3.
 //!
 //! The algorithm is consensus-critical: the parser is the pinned `url` crate, never a browser's `URL`, since browsers
 //! disagree with it and with each other. Admission stores the URI as registered and normalizes nothing.
 //!
-//! What neither can establish is DNS: a dialling client that sees addresses checks each by [`check_address`]; a page
+//! What admission cannot establish is DNS: a dialling client that sees addresses checks each by [`check_address`]; a page
 //! sees none.
 
 use core::net::{IpAddr, Ipv4Addr, Ipv6Addr};
@@ -64,45 +64,6 @@ pub fn admit_list<'a>(
 /// [`EndpointRefused::Userinfo`], [`EndpointRefused::RawAtSign`], then by its host [`EndpointRefused::Localhost`],
 /// [`EndpointRefused::Ipv4`] or [`EndpointRefused::Ipv6`].
 pub fn admit(transport: EndpointTransport, uri: &str) -> Result<(), EndpointRefused> {
-    admit_parsed(transport, uri).map(drop)
-}
-
-/// Admits one endpoint for dialling: §4.3, and nothing that two parsers could read as two hosts.
-///
-/// Refused beyond admission: an authority that is not where the scheme prefix ends (`https:///@host/`, where the raw
-/// `@` check sees nothing and the parser still finds a host), and a host with an empty label, of which `.` is one and
-/// `localhost..` another.
-///
-/// # Errors
-/// As [`admit`]; then [`EndpointRefused::RawAtSign`], [`EndpointRefused::Localhost`], [`EndpointRefused::Parse`].
-pub fn check_dial(transport: EndpointTransport, uri: &str) -> Result<(), EndpointRefused> {
-    let parsed = admit_parsed(transport, uri)?;
-    let after_prefix = uri.get(transport.scheme_prefix().len()..).ok_or(EndpointRefused::Scheme)?;
-    // The parser skips any number of slashes of either kind, and ends an authority at a backslash too.
-    if after_prefix.starts_with(['/', '\\']) || raw_authority(after_prefix).contains('\\') {
-        return Err(EndpointRefused::RawAtSign);
-    }
-    match parsed.host() {
-        Some(Host::Domain(domain)) if is_localhost(domain.trim_end_matches('.')) => Err(EndpointRefused::Localhost),
-        Some(Host::Domain(domain)) if one_dot_stripped(domain).split('.').any(str::is_empty) => {
-            Err(EndpointRefused::Parse)
-        }
-        _ => Ok(()),
-    }
-}
-
-/// The literal-address policy, for addresses that a host resolves to.
-///
-/// # Errors
-/// [`EndpointRefused::Ipv4`], [`EndpointRefused::Ipv6`].
-pub fn check_address(address: IpAddr) -> Result<(), EndpointRefused> {
-    match address {
-        IpAddr::V4(address) => check_ipv4(address),
-        IpAddr::V6(address) => check_ipv6(address),
-    }
-}
-
-fn admit_parsed(transport: EndpointTransport, uri: &str) -> Result<Url, EndpointRefused> {
     let out_of_bounds = uri.is_empty() || uri.len() > MAX_PROVIDER_ENDPOINT_URI_BYTES;
     // Before the parser, which strips some of these bytes silently: TAB, CR and LF anywhere, others at the ends.
     if out_of_bounds || uri.bytes().any(|byte| byte.is_ascii_control() || byte.is_ascii_whitespace()) {
@@ -129,7 +90,18 @@ fn admit_parsed(transport: EndpointTransport, uri: &str) -> Result<Url, Endpoint
         Host::Ipv4(address) => check_ipv4(address)?,
         Host::Ipv6(address) => check_ipv6(address)?,
     }
-    Ok(parsed)
+    Ok(())
+}
+
+/// The literal-address policy, for addresses that a host resolves to.
+///
+/// # Errors
+/// [`EndpointRefused::Ipv4`], [`EndpointRefused::Ipv6`].
+pub fn check_address(address: IpAddr) -> Result<(), EndpointRefused> {
+    match address {
+        IpAddr::V4(address) => check_ipv4(address),
+        IpAddr::V6(address) => check_ipv6(address),
+    }
 }
 
 /// What lies between the scheme prefix and the first `/`, `?` or `#`. A backslash does not end it here.
@@ -171,30 +143,27 @@ mod tests {
     use super::*;
     use EndpointTransport::Https;
 
+    /// A client refuses to dial these by rules of its own.
     #[test]
-    fn what_is_admitted_to_the_letter_is_not_always_dialled() {
-        for (uri, refusal) in [
-            ("https:///@provider.example/", EndpointRefused::RawAtSign),
-            ("https:////provider.example/", EndpointRefused::RawAtSign),
-            ("https://\\provider.example/", EndpointRefused::RawAtSign),
-            ("https://provider.example\\x", EndpointRefused::RawAtSign),
-            ("https://localhost../", EndpointRefused::Localhost),
-            ("https://a.localhost.../", EndpointRefused::Localhost),
-            ("https://./", EndpointRefused::Parse),
-            ("https://a..example/", EndpointRefused::Parse),
+    fn odd_authorities_are_admitted_to_the_letter() {
+        for uri in [
+            "https:///@provider.example/",
+            "https:////provider.example/",
+            "https://\\provider.example/",
+            "https://provider.example\\x",
+            "https://localhost../",
+            "https://a.localhost.../",
+            "https://./",
+            "https://a..example/",
         ] {
             assert_eq!(admit(Https, uri), Ok(()), "{uri}");
-            assert_eq!(check_dial(Https, uri), Err(refusal), "{uri}");
         }
-        assert_eq!(check_dial(Https, "https://provider.example./a//b@c"), Ok(()));
-        assert_eq!(check_dial(Https, "https://8.8.8.8:8443"), Ok(()));
     }
 
     #[test]
-    fn what_is_not_admitted_is_not_dialled() {
+    fn plain_and_local_endpoints_and_credentials_are_refused() {
         for uri in ["http://provider.example/", "https://localhost/", "https://@provider.example/", "https://[::1]/"] {
-            assert_eq!(check_dial(Https, uri), admit(Https, uri));
-            assert!(admit(Https, uri).is_err());
+            assert!(admit(Https, uri).is_err(), "{uri}");
         }
     }
 

@@ -28,7 +28,7 @@
 //! | [`erasure`] | `spec/ERASURE.md` the orders of erased payloads |
 //! | [`sorted`] | the one map of everything here |
 //! | [`price_quote`] | §4.4 price quotes |
-//! | [`endpoint`] | §4.3 admission and dialling of a provider's endpoints (feature `endpoint`) |
+//! | [`endpoint`] | §4.3 admission of a provider's endpoints (feature `endpoint`) |
 //! | [`chain_view`], [`trusted_chain`] | §4.1, §17 chain reads against each other |
 //!
 //! Pure: no clock, no randomness, no log, no I/O.

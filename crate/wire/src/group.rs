@@ -122,13 +122,6 @@ tags! {
     }
 }
 
-impl DeliveryStateAction {
-    /// True for the three actions on the group itself.
-    pub const fn is_group_mutation(self) -> bool {
-        matches!(self, Self::GroupCreate | Self::GroupUpdate | Self::GroupDelete)
-    }
-}
-
 object! {
     /// `DeliveryStateReceiptV1`: one link of a group's receipt chain.
     #[derive(Copy)]

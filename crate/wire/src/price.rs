@@ -54,13 +54,3 @@ object! {
         pending: Option<BaseRateSchedule>,
     }
 }
-
-impl BaseRateSchedules {
-    /// The schedule in force at effective height `height` (§4.5: select, never read `active` unconditionally).
-    pub fn active_at(&self, height: u64) -> &BaseRateSchedule {
-        match &self.pending {
-            Some(pending) if height >= pending.activates_at_block => pending,
-            _ => &self.active,
-        }
-    }
-}
