@@ -195,7 +195,7 @@ impl Trail {
                     (transition, source.after) = (Some(Frame::Transition(*last)), None);
                 }
                 // The cursor names the epoch.
-                _ if source.after.is_some() && code.contains("/epoch-") => {}
+                _ if source.after.is_some() && has_part(code, "/epoch-") => {}
                 _ => return None,
             },
             (SubscriptionSource::StandardReplay(source), Frame::Delivery(failed)) if needs_predecessor(code) => {
@@ -262,5 +262,10 @@ const fn end_of(receipt: &CheckpointReceipt) -> FastRecordId {
 /// Whether a frame with this fault is false only after the object that preceded it.
 fn needs_predecessor(code: &str) -> bool {
     let parts = ["-chain", "/checkpoint-", "/transition-", "/epoch-", "/stale-", "/record-order"];
-    parts.iter().any(|part| code.contains(part))
+    parts.iter().any(|part| has_part(code, part))
+}
+
+/// `str::contains` would add its search and the tables of Unicode to the download.
+fn has_part(code: &str, part: &str) -> bool {
+    code.as_bytes().windows(part.len()).any(|window| window == part.as_bytes())
 }

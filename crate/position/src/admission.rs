@@ -6,7 +6,7 @@ use remuda_wire::audit::HeldObject;
 use remuda_wire::codec::Canonical;
 use remuda_wire::verdict::{AdmissionRefused, Refusal};
 
-use crate::boundary::{Boundary, StoredPosition};
+use crate::boundary::{Anchor, Boundary, Place, StoredPosition};
 use crate::evidence::Evidence;
 use crate::history::{Hole, HOLE_ITEMS};
 use crate::item::{pack, RowBytes, StoredItem};
@@ -122,7 +122,18 @@ impl Boundary {
     ) -> Result<Option<Admission>, Refusal> {
         let Some(place) = evidence.place(self)? else { return Ok(None) };
         let anchor = evidence.anchor(self);
-        let items = evidence.into_items(self);
+        self.advance(place, anchor, evidence.into_items(self), fence, budget).map(Some)
+    }
+
+    /// The part of [`Self::plan`] that is the same for every kind of evidence.
+    fn advance(
+        &self,
+        place: Place,
+        anchor: Anchor,
+        items: Vec<StoredItem>,
+        fence: Fence,
+        budget: &AdmissionBudget,
+    ) -> Result<Admission, Refusal> {
         if items.len() > budget.max_items {
             return Err(AdmissionRefused::BatchTooLarge.into());
         }
@@ -142,7 +153,7 @@ impl Boundary {
         let stored = StoredPosition::at(place, revision, anchor, last_item.saturating_add(count));
         let write =
             WriteSet { key: self.key, expected, fence, position: stored.to_bytes(), rows, orders, outbox: None };
-        Ok(Some(Admission { write, boundary: Self::stored(self.key, stored), receipts: Vec::new() }))
+        Ok(Admission { write, boundary: Self::stored(self.key, stored), receipts: Vec::new() })
     }
 }
 

@@ -33,7 +33,8 @@ impl Endpoint {
         if uri.bytes().any(|byte| byte <= b' ' || byte == 0x7f || byte == b'\\') {
             return Err(DialRefused::Character);
         }
-        let (scheme, rest) = uri.split_once("://").ok_or(DialRefused::Scheme)?;
+        let (scheme, rest) = uri.split_once(':').ok_or(DialRefused::Scheme)?;
+        let rest = rest.strip_prefix("//").ok_or(DialRefused::Scheme)?;
         let authority = rest.split(['/', '?', '#']).next().unwrap_or_default();
         let host = host(authority)?;
         let (secure_scheme, plain_scheme) = match transport {
@@ -70,11 +71,12 @@ fn host(authority: &str) -> Result<&str, DialRefused> {
     if authority.contains('@') {
         return Err(DialRefused::Authority);
     }
-    let bracketed = authority.find(']').map(|end| authority.split_at(end + 1));
-    let (host, port) = bracketed.unwrap_or_else(|| authority.split_at(authority.find(':').unwrap_or(authority.len())));
+    let host_end = authority.find(']').map(|end| end + 1).or_else(|| authority.find(':'));
+    let (host, port) = host_end.and_then(|end| authority.split_at_checked(end)).unwrap_or((authority, ""));
     let port_is_sound = port.is_empty() || port.strip_prefix(':').is_some_and(|port| port.parse::<u16>().is_ok());
     // One dot may end a name; an empty label inside one is resolved differently from place to place.
-    if host.is_empty() || host.starts_with('.') || host.contains("..") || !port_is_sound {
+    let has_empty_label = host.strip_suffix('.').unwrap_or(host).split('.').any(str::is_empty);
+    if has_empty_label || !port_is_sound {
         return Err(DialRefused::Authority);
     }
     Ok(host)

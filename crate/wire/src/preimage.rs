@@ -125,14 +125,20 @@ pub fn envelope_digest(envelope: &KeyEnvelope) -> Bytes32 {
     Preimage::new("cbqs/key-envelope/v1").put(envelope).digest()
 }
 
-/// §9.3: domain, `u32` count, then the keys in ascending order of their order keys. Duplicates count once.
-pub fn membership_set_digest(members: &[HpkePublicKey]) -> Bytes32 {
-    let mut ordered: Vec<_> = members.iter().map(|key| (recipient_order_key(key), key)).collect();
+/// §9.3: the keys in ascending order of their order keys. Duplicates count once.
+pub fn in_recipient_order(keys: &[HpkePublicKey]) -> Vec<HpkePublicKey> {
+    let mut ordered: Vec<_> = keys.iter().map(|key| (recipient_order_key(key), key)).collect();
     ordered.sort_unstable();
     ordered.dedup();
+    ordered.iter().map(|(_, key)| **key).collect()
+}
+
+/// §9.3: domain, `u32` count, then the keys [`in_recipient_order`].
+pub fn membership_set_digest(members: &[HpkePublicKey]) -> Bytes32 {
+    let ordered = in_recipient_order(members);
     let mut writer = Writer::new();
     writer.length(ordered.len());
-    ordered.iter().for_each(|(_, key)| key.encode(&mut writer));
+    ordered.iter().for_each(|key| key.encode(&mut writer));
     Preimage::new("cbqs/membership-set/v1").raw(writer.as_slice()).digest()
 }
 

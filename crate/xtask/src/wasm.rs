@@ -18,8 +18,8 @@ pub const WORKSPACE_HACK: &str = "remuda-workspace-hack";
 const COMPRESSIBLE: [(&str, &str); 3] = [
     // Inlining merges stack frames, and the offsets in a large frame seldom repeat.
     ("inline-max-stacksize", "16"),
-    // A digest is copied by one instruction, instead of four loads and four stores.
-    ("max-store-memcpy", "2"),
+    // A value of several words is copied by one instruction, instead of a load and a store for each word.
+    ("max-store-memcpy", "1"),
     // An address that is computed before a loop needs a local of its own.
     ("disable-machine-licm", "true"),
 ];

@@ -1,6 +1,5 @@
 //! The next batch of a stream, from its membership to its signature.
 
-use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use remuda_verify::key_batch::KeyBatchPosition;
@@ -9,7 +8,7 @@ use remuda_verify::secret::SecretBytes;
 use remuda_wire::key::HpkePublicKey;
 use remuda_wire::key_batch::{KeyEnvelope, KeyRotationBatch};
 use remuda_wire::preimage::{
-    envelope_digest, key_batch_genesis, key_stream_id, membership_set_digest, recipient_order_key,
+    envelope_digest, in_recipient_order, key_batch_genesis, key_stream_id, membership_set_digest,
 };
 use remuda_wire::verdict::{Refusal, VerifyError};
 use remuda_wire::{bound, Bytes32, List, Remedy, Signature, Signed};
@@ -48,11 +47,7 @@ impl KeyBatchDraft {
         if generation != active && Some(generation) != active.checked_add(1) {
             return Err(refused(VerifyError::KeyGeneration));
         }
-        let mut in_order = BTreeMap::new();
-        for recipient in recipients {
-            in_order.insert(recipient_order_key(recipient), *recipient);
-        }
-        let recipients: Vec<_> = in_order.into_values().collect();
+        let recipients = in_recipient_order(recipients);
         if recipients.is_empty() {
             return Err(empty_rotation());
         }

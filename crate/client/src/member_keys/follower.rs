@@ -418,12 +418,12 @@ impl MemberKeys {
     /// # Errors
     /// [`VerifyError::MembershipDigest`] above the bound of one batch (§18), which a membership cannot be.
     fn remember(&mut self, generation: u64, members: &[HpkePublicKey]) -> Result<(), VerifyError> {
-        // One by one: to sort them at once is the larger code.
-        let mut once = BTreeSet::new();
-        for member in members {
-            once.insert(*member);
-        }
-        let members = List::new(once.into_iter().collect()).map_err(|_| VerifyError::MembershipDigest)?;
+        // The code that sorts `Bytes32` is in the download already.
+        let mut keys: Vec<_> = members.iter().map(|member| member.0).collect();
+        keys.sort_unstable();
+        keys.dedup();
+        let members = keys.into_iter().map(HpkePublicKey).collect();
+        let members = List::new(members).map_err(|_| VerifyError::MembershipDigest)?;
         let least = self.followed.least_active;
         let mut kept: Vec<_> = self.followed.members.iter().cloned().collect();
         kept.retain(|it| it.generation >= least && it.generation != generation);
