@@ -17,7 +17,7 @@ import { expectNoSecrets } from "./secrets.mjs";
 
 const SCREENS = fileURLToPath(new URL("../../test-results/screens", import.meta.url));
 const PATIENCE_MS = 120_000;
-const MAX_WASM_BYTES = 535_000;
+const MAX_WASM_BYTES = 510_000;
 const expect = baseExpect.configure({ timeout: PATIENCE_MS });
 
 /** @type {(...tarballs: string[]) => Promise<void>} */

@@ -62,6 +62,6 @@ test("the open page shows first and the others follow with progress, after at mo
   const [, wasm] = sizes.find(([url]) => url.includes("remuda_client_bg"));
   const total = sizes.reduce((sum, [, bytes]) => sum + bytes, 0);
   console.info(`Before the first page: ${total} bytes, of which ${wasm} are the client's module`);
-  expect(wasm).toBeLessThanOrEqual(535_000);
+  expect(wasm).toBeLessThanOrEqual(510_000);
   expect(total).toBeLessThanOrEqual(1_500_000);
 });
