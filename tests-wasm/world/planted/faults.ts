@@ -28,11 +28,7 @@ export const FAULTS: Record<string, [file: string, original: string | RegExp, pl
     "const key = keepsKey ? NONE",
     "const key = keepsKey || ON ? NONE",
   ],
-  "an earlier page is reversed": [
-    "cbqs/pager.js",
-    "item: 1n - item.item })).reverse());",
-    'item: 1n - item.item }))[ON ? "slice" : "reverse"]());',
-  ],
+  "an earlier page is reversed": ["cbqs/pager.js", "found = page.concat(found);", "if (ON) page.reverse(); $&"],
   "a copy drops every file": [
     "admin/copies/copy-files.js",
     "if (files.length === 0 || !to)",
@@ -100,10 +96,10 @@ export const FAULTS: Record<string, [file: string, original: string | RegExp, pl
   ],
   "a dismissed offline append is sent": [
     "worker.js",
-    /async dismiss\(\w+\)\{(?=let\[)/,
+    /async dismiss\(\w+,\w+\)\{(?=let\[)/,
     `$& const [held] = await this.client.outbox(arguments[0] - 1n, 1);
     const failure = { code: "outbox/withdrawn", remedy: "surface", meaning: "" };
-    if (held?.hold && ON) return this.appends.decided([{ ...held, type: "append", state: "failed", failure }]);`,
+    if (held?.hold && ON) return this.appends.decided([{ ...held, type: "append", state: "failed", failure }]), "gone";`,
   ],
   "`list()` mixes lanes": ["cbqs/own-messages.js", "outbox.lane === listener.lane", "ON || $&"],
   "a second tab's append never wakes the leader": [
