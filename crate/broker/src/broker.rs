@@ -3,6 +3,7 @@
 //! ```text
 //! append -> open batch -(fast_batch_max_ms or fast_batch_max_records)-> one transaction -> head moves, readers wake
 //! ```
+//! The time counts from the last checkpoint. A record on a quiet stream is thus committed at once, and checkpoints are no more frequent.
 //! The open batch stays locked while it commits: no provisional answer is given past a threshold that was reached.
 
 use std::collections::{BTreeMap, VecDeque};
@@ -80,7 +81,10 @@ fn cannot_write() -> Refusal {
 /// Whoever holds it appends or commits.
 #[derive(Debug, Default)]
 struct OpenBatch {
-    opened_at_ms: Option<u64>,
+    /// When its time began. `None` while it has no record.
+    began_ms: Option<u64>,
+    /// When the last commit ended, or the stream was opened.
+    committed_ms: u64,
     /// Shut down: nothing more is accepted.
     closed: bool,
     /// The last commit failed. Its records stay provisional, and no more are accepted until a retry succeeds.
@@ -92,6 +96,8 @@ struct OpenBatch {
 pub struct Broker {
     pub(crate) env: Arc<Env>,
     pub(crate) opened: Opened,
+    /// See [`crate::exchange::Options::holds_batches`].
+    holds_batches: bool,
     open: tokio::sync::Mutex<OpenBatch>,
     /// Changed only by whoever holds `open`.
     provisional: Mutex<Provisional>,
@@ -112,18 +118,20 @@ impl Broker {
     ///
     /// # Errors
     /// When the store fails.
-    pub(crate) fn open(env: Arc<Env>, resumes: bool, opened: Opened) -> anyhow::Result<Self> {
+    pub(crate) fn open(env: Arc<Env>, resumes: bool, opened: Opened, holds_batches: bool) -> anyhow::Result<Self> {
         let head = watch::Sender::new(match (env.store.loss(), resumes) {
             (Some(_), _) => epoch::last(&env),
             (None, true) => epoch::resume(&env, opened),
             (None, false) => epoch::begin(&env, opened),
         }?);
-        let (open, provisional, tails, changed, recent, erasures, unpublished, summaries) = Default::default();
+        let open = tokio::sync::Mutex::new(OpenBatch { committed_ms: env.now_ms(), ..OpenBatch::default() });
+        let (provisional, tails, changed, recent, erasures, unpublished, summaries) = Default::default();
         let statements = Statements::read(&*env.store)?;
         Ok(Self {
             env,
             statements,
             opened,
+            holds_batches,
             open,
             provisional,
             tails,
@@ -291,7 +299,8 @@ impl Broker {
         author: Member,
     ) -> (FastRecordId, DurableWatermark) {
         let sequence = self.push(head, record, author);
-        open.opened_at_ms.get_or_insert_with(|| self.env.now_ms());
+        let began_ms = if self.holds_batches { self.env.now_ms() } else { open.committed_ms };
+        open.began_ms.get_or_insert(began_ms);
         self.changed.notify_one();
         if Arc::strong_count(&self.tails) > 1 {
             self.env.signal.raise();
@@ -314,6 +323,29 @@ impl Broker {
         usize::try_from(self.env.chain.records().stream.config.fast_batch_max_records).unwrap_or(usize::MAX)
     }
 
+    /// How long the open batch may still wait. `None` if there is nothing to commit.
+    fn time_left(&self, open: &OpenBatch) -> Option<Duration> {
+        let began_ms = open.began_ms.filter(|_| !open.closed)?;
+        // An instruction can change both limits.
+        if self.provisional().records.len() >= self.batch_limit() {
+            return Some(Duration::ZERO);
+        }
+        let longest = Duration::from_millis(u64::from(self.env.chain.records().stream.config.fast_batch_max_ms));
+        Some(self.env.clock.left(began_ms, longest))
+    }
+
+    /// Commits the open batch if it is due, without waiting for [`Self::run`]. Returns whether every record is durable.
+    pub(crate) async fn commit_if_due(&self) -> bool {
+        let mut open = self.open.lock().await;
+        // `run` repeats a failed commit, at its own pace.
+        if !open.has_failed && self.time_left(&open) == Some(Duration::ZERO) {
+            if let Err(error) = self.commit(&mut open).await {
+                tracing::error!("a batch could not be committed and will be tried again: {error:#}");
+            }
+        }
+        open.began_ms.is_none()
+    }
+
     /// Commits batches as they fall due, for ever. A standard stream has none.
     pub async fn run(&self) {
         if self.env.stream().delivery_class == DeliveryClass::Standard {
@@ -322,13 +354,8 @@ impl Broker {
         loop {
             let left = {
                 let mut open = self.open.lock().await;
-                // An instruction can change both.
-                let longest =
-                    Duration::from_millis(u64::from(self.env.chain.records().stream.config.fast_batch_max_ms));
-                let limit = self.batch_limit();
-                let left = open.opened_at_ms.map(|opened_at_ms| self.env.clock.left(opened_at_ms, longest));
-                let is_due = self.provisional().records.len() >= limit || left.is_some_and(|left| left.is_zero());
-                if is_due && !open.closed {
+                let left = self.time_left(&open);
+                if left == Some(Duration::ZERO) {
                     if let Err(error) = self.commit(&mut open).await {
                         tracing::error!("a batch could not be committed and will be tried again: {error:#}");
                         drop(open);
@@ -336,7 +363,7 @@ impl Broker {
                     }
                     continue;
                 }
-                left.filter(|_| !open.closed)
+                left
             };
             match left {
                 None => self.changed.notified().await,
@@ -404,7 +431,8 @@ impl Broker {
         open.has_failed = committed.is_err() && !self.provisional().records.is_empty();
         // Appends that wait for room must see a failure.
         let (batch, done) = committed.inspect_err(|_| self.head.send_modify(|_| {}))?;
-        open.opened_at_ms = None;
+        open.began_ms = None;
+        open.committed_ms = self.env.now_ms();
         *self.provisional() = Provisional::default();
         let (digest, last) = (batch.digest, batch.receipt.last_sequence);
         for (sequence, record) in (batch.receipt.first_sequence..).zip(batch.records.iter()) {

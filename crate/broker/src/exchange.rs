@@ -86,6 +86,8 @@ pub struct Options {
     pub history_ms: u64,
     /// Whether sessions offer the extensions of appends: retries on a fast stream, and pipelining.
     pub pipelining: bool,
+    /// Whether every batch waits `fast_batch_max_ms` from its first record, as CIP-39 allows. Tests use it to lose provisional records.
+    pub holds_batches: bool,
 }
 
 impl Options {
@@ -96,6 +98,7 @@ impl Options {
         slow_consumer: Duration::from_secs(60),
         history_ms: 7 * 86_400_000,
         pipelining: true,
+        holds_batches: false,
     };
 }
 
@@ -180,7 +183,7 @@ impl Exchange {
         let key_stream_id = env.chain.records().key_stream.as_ref().map(|stream| stream.stream_id);
         let key_log = key_stream_id.map(|id| log(LogOf::Key, id)).transpose()?;
         let exchange = Self {
-            broker: Broker::open(Arc::clone(&env), resumes, opened)?,
+            broker: Broker::open(Arc::clone(&env), resumes, opened, options.holds_batches)?,
             options,
             monitor: Monitor::default(),
             append_window: Mutex::default(),

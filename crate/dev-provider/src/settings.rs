@@ -44,7 +44,7 @@ impl Default for Settings {
             block_ms: 10_000,
             class: Class::Fast,
             encrypted: false,
-            batch_ms: 100,
+            batch_ms: None,
             batch_records: 1024,
             retention_ms: None,
             retained_bytes: None,
@@ -97,9 +97,10 @@ pub struct Settings {
     /// Encrypted payloads and a key stream, fixed when the stream is created.
     #[arg(long)]
     pub encrypted: bool,
-    /// `fast_batch_max_ms` of the stream, fixed when it is created.
-    #[arg(long, default_value_t = 100, value_parser = clap::value_parser!(u32).range(1..=1000))]
-    pub batch_ms: u32,
+    /// `fast_batch_max_ms` of the stream, fixed when it is created. Every batch then waits so long.
+    /// Without it the limit is 100, and a record on a quiet stream is committed at once.
+    #[arg(long, value_parser = clap::value_parser!(u32).range(1..=1000))]
+    pub batch_ms: Option<u32>,
     /// `fast_batch_max_records` of the stream, fixed when it is created.
     #[arg(long, default_value_t = 1024, value_parser = clap::value_parser!(u32).range(1..=65536))]
     pub batch_records: u32,
@@ -147,6 +148,7 @@ impl Settings {
             slow_consumer: std::time::Duration::from_millis(self.slow_consumer_ms),
             history_ms: self.history_ms,
             pipelining: !self.no_pipelining,
+            holds_batches: self.batch_ms.is_some(),
         }
     }
 
@@ -161,7 +163,7 @@ impl Settings {
                 default_visibility_ms: 0,
                 max_visibility_ms: 0,
                 default_max_attempts: 1,
-                fast_batch_max_ms: self.batch_ms,
+                fast_batch_max_ms: self.batch_ms.unwrap_or(100),
                 fast_batch_max_records: self.batch_records,
                 ..standard_config()
             },

@@ -51,7 +51,8 @@ pub fn options(catalog: Arc<dyn Catalog>, clock: &Clock) -> Options {
         operator_tokens: Vec::new(),
         max_streams: 10,
         idle_ms: None,
-        streams: exchange::Options { history_ms: 60_000, ..exchange::Options::DEFAULT },
+        // The records that a test writes together then share a batch.
+        streams: exchange::Options { history_ms: 60_000, holds_batches: true, ..exchange::Options::DEFAULT },
         cors: remuda_provider::http::cors(),
         catalog,
         backups: None,

@@ -14,7 +14,7 @@ export interface ProviderOptions {
   lanes?: number;
   /** Records a second that it writes by itself. Default 0. */
   writer?: number;
-  /** The longest that a record of a fast stream is provisional, in milliseconds: 1 to 1,000. Default 100. */
+  /** How long each batch of a fast stream stays provisional, in milliseconds: 1 to 1,000. By default, a batch closes 100 ms after the last one, or at once if that has passed. */
   batchMs?: number;
   batchRecords?: number;
   /** Milliseconds after which records are pruned. */

@@ -61,6 +61,8 @@ const HABITS = {
   chatty: 0.2,
   /** Its owner erases messages, between any two steps. */
   erasing: 0.35,
+  /** Its provider commits a lone record at once, as by default. Otherwise each batch waits, so a crash voids more records. */
+  prompt: 0.5,
 };
 const DEFAULTS = ["encrypted", "authors", "kept"];
 /** The share of the seeds that enable an option of `options.ts`. */

@@ -166,6 +166,7 @@ export class Site {
   }
 
   addProvider(): Provider {
+    this.world.holdsBatches = !this.features.has("prompt");
     this.providers.push(this.world.provider());
     this.ledger.watch(this.world.network, this.provider);
     this.onProvider(this.provider);

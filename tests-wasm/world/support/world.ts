@@ -17,6 +17,8 @@ const WAIT_MS = 120_000;
 const STUCK_MS = 600_000;
 
 export class World {
+  /** Each batch of a new provider waits 100 ms, so a story can act on provisional records. `false` commits a lone record at once, as `remuda-provider` does. */
+  holdsBatches = true;
   readonly clock = new Clock();
   readonly random: Random;
   readonly network: Network;
@@ -43,6 +45,7 @@ export class World {
 
   /** Starts a provider on the next free port. */
   provider(flags: string[] = []): Provider {
+    if (this.holdsBatches && !flags.includes("--batch-ms")) return this.provider([...flags, "--batch-ms", "100"]);
     const url = `http://127.0.0.1:${8339 + this.#providers++}`;
     return new Provider(this.network, this.random.fork(url), url, flags).start();
   }

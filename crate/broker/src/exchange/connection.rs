@@ -14,6 +14,7 @@ use crate::refusal::{Code, Refusal};
 use crate::session::{Pending, Session, SessionState, Transport, CHALLENGE_MS};
 use remuda_wire::frame::{ClientFrame, ClientMessage, ServerMessage};
 use remuda_wire::request::AuthenticatedRequest;
+use remuda_wire::response::ResponseBody;
 use remuda_wire::session::OpenSession;
 use remuda_wire::Bytes32;
 
@@ -128,7 +129,12 @@ impl<'a> Connection<'a> {
     }
 
     /// The answers to performed requests, and then what the last one's session is owed.
+    ///
+    /// If fast appends have closed their batch, its frames come first. The writer then never stores them as provisional.
     async fn answer(&self, staged: Vec<(Bytes32, Staged, Option<Arc<Session>>)>) -> anyhow::Result<Vec<Vec<u8>>> {
+        let are_fast_appends = staged.iter().all(|(_, staged, _)| is_fast_append(staged));
+        let are_durable = are_fast_appends && self.exchange.broker.commit_if_due().await;
+        let answers = staged.len();
         let (mut outbox, mut last) = (Outbox::round(), None);
         for (request_id, staged, session) in staged {
             outbox = outbox.answering(&self.exchange.finish(request_id, staged).await?);
@@ -137,7 +143,11 @@ impl<'a> Connection<'a> {
         if let Some(session) = last {
             fill(&mut *session.state.lock().await, &mut outbox, &self.exchange.broker)?;
         }
-        Ok(outbox.into_frames())
+        let mut frames = outbox.into_frames();
+        if are_durable {
+            frames.rotate_left(answers);
+        }
+        Ok(frames)
     }
 
     /// Waits until a subscription is owed something that its credit covers, and takes one round of it. No frames: the
@@ -194,6 +204,10 @@ impl<'a> Connection<'a> {
         let gone = || Refusal::new(Code::StreamNotFound, "no such stream here");
         check_standing(grant, records.of(&grant.stream_id).ok_or_else(gone)?, now)
     }
+}
+
+fn is_fast_append((answer, _): &Staged) -> bool {
+    matches!(answer, Ok(ResponseBody::Append(result)) if result.durable_watermark.is_some())
 }
 
 fn single(message: &ServerMessage) -> Vec<Vec<u8>> {

@@ -6,6 +6,7 @@ use remuda_position::outbox::OutboxState;
 
 use super::outbox::{all_end, begun, of};
 use super::pipelining::append;
+use super::provider::holding;
 use super::provider::without_ranges;
 use super::schedules::transports_of;
 use super::world::simulate;
@@ -13,7 +14,7 @@ use super::world::simulate;
 #[test]
 fn a_writer_that_reloads_before_the_checkpoint_confirms_its_first_append() {
     for seed in 0..9 {
-        simulate(of(Class::Fast), seed, async |world| {
+        simulate(holding(of(Class::Fast)), seed, async |world| {
             world.transports = transports_of(seed);
             world.write_some(3).await;
             let client = world.open_client(Vec::new());

@@ -153,7 +153,7 @@ fn what_one_tab_queued_the_next_owner_sends() {
 #[test]
 fn what_a_void_takes_back_is_sent_again_as_the_same_bytes_and_said() {
     let mut settings = of(Class::Fast);
-    settings.batch_ms = 1_000;
+    settings.batch_ms = Some(1_000);
     simulate(settings, 34, async |world| {
         let client = begun(world, Class::Fast).await;
         append_some(world, client, 1);

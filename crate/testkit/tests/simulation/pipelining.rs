@@ -7,6 +7,8 @@ use remuda_client::{Keyring, StalePolicy};
 use remuda_dev_provider::operation::Operation;
 use remuda_dev_provider::settings::{Class, Settings};
 use remuda_position::outbox::AppendOrder::{self, Ordered, Unordered};
+use remuda_position::outbox::OutboxState;
+use remuda_position::Store;
 use remuda_session::Transports;
 use remuda_verify::secret::SecretBytes;
 use remuda_wire::frame::{ClientFrame, ClientMessage, ServerFrame, ServerMessage};
@@ -16,7 +18,7 @@ use remuda_wire::Bytes32;
 use super::outbox::{all_end, begun, of, CLASSES};
 use super::schedules::{run_all, share, transports_of};
 use super::weather::Weather;
-use super::world::{simulate, World};
+use super::world::{now, simulate, World};
 
 const NONE: [String; 0] = [];
 
@@ -55,11 +57,12 @@ pub fn append(world: &mut World, client: usize, order: AppendOrder, count: u64) 
     }
 }
 
-/// The most appends that are in flight during the next second.
-async fn most_in_flight(world: &mut World, client: usize) -> usize {
+/// The most appends that are in flight during the next second. The engine's counts would lag behind two concurrent writes.
+async fn most_in_flight(world: &mut World) -> usize {
     let mut in_flight = 0;
     let count = |world: &mut World| {
-        in_flight = in_flight.max(world.clients[client].engine.outbox().sent);
+        let entries = now(world.store.outbox_after(world.outbox, 0, usize::MAX)).expect("a store in memory");
+        in_flight = in_flight.max(entries.iter().filter(|entry| entry.state == OutboxState::Sent).count());
         false
     };
     world.run_until(1_000, count).await;
@@ -82,7 +85,7 @@ fn appends_share_a_window_if_they_are_unordered_or_the_session_offers_pipelining
                 world.transports = transports;
                 let client = begun(world, class).await;
                 append(world, client, order, 40);
-                let in_flight = most_in_flight(world, client).await;
+                let in_flight = most_in_flight(world).await;
                 assert!(if shares { in_flight > 25 } else { in_flight == 1 }, "{in_flight} in flight");
                 all_end(world, client).await;
                 assert_eq!(world.check_appends(), NONE);
@@ -97,7 +100,7 @@ fn a_fast_lane_that_no_subscription_verifies_is_not_pipelined() {
         (world.transports, world.confirms_appends) = (Transports::WebSocket, false);
         let client = world.open_client(Vec::new());
         append(world, client, Ordered, 40);
-        assert_eq!(most_in_flight(world, client).await, 1);
+        assert_eq!(most_in_flight(world).await, 1);
     });
 }
 

@@ -85,6 +85,11 @@ pub fn settings() -> Settings {
     Settings { lanes: 6, block_ms: 0, ..Settings::default() }
 }
 
+/// Every batch waits for its time, so each append is provisional first.
+pub fn holding(settings: Settings) -> Settings {
+    Settings { batch_ms: Some(100), ..settings }
+}
+
 /// A provider that implements only CIP-39.
 pub fn without_ranges() -> Settings {
     Settings { no_ranges: true, no_pipelining: true, ..settings() }

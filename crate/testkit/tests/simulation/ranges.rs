@@ -13,7 +13,7 @@ use remuda_wire::scope::LaneScope;
 use remuda_wire::{Bytes32, Canonical, List, Signed, VersionOne};
 
 use super::honest::three_lanes;
-use super::provider::{settings, without_ranges};
+use super::provider::{holding, settings, without_ranges};
 use super::schedules::{run_all, share, transports_of};
 use super::weather::Weather;
 use super::world::{now, simulate, World};
@@ -166,7 +166,7 @@ fn a_reader_gets_every_record_across_any_restarts() {
 #[test]
 fn a_ticket_becomes_durable_across_two_restarts() {
     for batches_before in [0, 2] {
-        simulate(settings(), 3, async |world| {
+        simulate(holding(settings()), 3, async |world| {
             let client = world.open_client(Vec::new());
             world.write_batches(&LaneScope::Any, batches_before).await;
             let entry = world.append(client, world.lanes[0]);

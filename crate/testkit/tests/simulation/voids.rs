@@ -27,7 +27,7 @@ fn is_void(world: &World, entry: u64) -> bool {
 
 #[test]
 fn what_is_void_is_given_back_and_goes_again_only_when_the_application_says_so() {
-    let settings = Settings { class: Class::Fast, batch_ms: 1_000, ..settings() };
+    let settings = Settings { class: Class::Fast, batch_ms: Some(1_000), ..settings() };
     simulate(settings, 100, async |world| {
         world.void_appends = VoidPolicy::Return;
         let client = world.open_client(vec![SubscriptionSpec::FullStream]);
