@@ -62,7 +62,7 @@ pub use floor_rule::FloorRule;
 pub use group::{undecryptable, Decision, GroupId, GroupNews};
 pub use keyring::{Keyring, OpenedPayload};
 pub use load::{load_positions, Loaded};
-pub use outbox::{AppendUpdate, OutboxCounts, Repeat, RepeatVerdict, StalePolicy, VoidPolicy};
+pub use outbox::{AppendUpdate, Clearance, OutboxCounts, Repeat, RepeatVerdict, StalePolicy, VoidPolicy};
 pub use outcome::ChainReadError;
 pub use owner_facts::OwnerFacts;
 pub use range_read::{RangeAsker, RangeFault, RangeRequest, StoreRequest};

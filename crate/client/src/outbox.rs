@@ -4,9 +4,11 @@
 //! loaded ─▶ due ─▶ Sent is written ─▶ submitted ─▶ answered ─▶ its new state is written ─▶ told
 //! ```
 //! Nothing is sent before the database says that it may have been, and nothing is told before the database holds it.
+//! `clearance` lets a new entry be stored as sent.
 //! `window` decides how many entries of a lane are in flight, and `index` finds the entries that an event concerns.
 
 mod answers;
+mod clearance;
 mod confirmation;
 mod entry;
 mod index;
@@ -32,6 +34,7 @@ use remuda_wire::Bytes32;
 
 use crate::failure::Failure;
 
+pub use clearance::Clearance;
 pub(crate) use entry::Reconciliation;
 use entry::{displaced, Entry};
 use index::{Among, Entries, InLane};
@@ -115,13 +118,17 @@ pub(crate) struct Outbox {
     pub(crate) cursor: Cursor,
     /// The entries that were dismissed before they were read.
     dismissed_early: Vec<u64>,
+    /// The entries that were stored as sent, and are not read yet.
+    cleared: Vec<u64>,
+    /// The cleared entries of the last page. They are told after the next read or write, when their callers have their numbers.
+    pub(crate) untold: Vec<AppendUpdate>,
     entries: Entries,
     kept_durable: VecDeque<u64>,
     kept_failed: VecDeque<u64>,
     /// Outcomes that are to be forgotten.
     forgotten: BTreeSet<u64>,
-    /// Those whose forgetting is being written.
-    forgetting: BTreeSet<u64>,
+    /// Those whose forgetting is being written, and by which write.
+    forgetting: Vec<(Writer, u64)>,
     is_settling: bool,
     write_attempts: u32,
     write_not_before_ms: u64,
@@ -163,11 +170,13 @@ impl Outbox {
             last_number: 0,
             cursor: Cursor::default(),
             dismissed_early: Vec::new(),
+            cleared: Vec::new(),
+            untold: Vec::new(),
             entries: Entries::default(),
             kept_durable: VecDeque::new(),
             kept_failed: VecDeque::new(),
             forgotten: BTreeSet::new(),
-            forgetting: BTreeSet::new(),
+            forgetting: Vec::new(),
             is_settling: false,
             write_attempts: 0,
             write_not_before_ms: 0,
@@ -229,6 +238,7 @@ impl Outbox {
         for entry in entries {
             let number = entry.number;
             self.last_number = self.last_number.max(number);
+            let is_cleared = self.take_cleared(number, &entry.state);
             match &entry.state {
                 OutboxState::Durable(durable) => {
                     insert_sorted(&mut self.kept_durable, number);
@@ -239,7 +249,13 @@ impl Outbox {
                     }
                 }
                 OutboxState::Failed(_) => insert_sorted(&mut self.kept_failed, number),
-                _ => self.entries.insert(number, Entry::read(entry)),
+                _ => {
+                    if is_cleared {
+                        let client_message_id = entry.request.client_message_id;
+                        self.untold.push(AppendUpdate { number, client_message_id, state: OutboxState::Sent });
+                    }
+                    self.entries.insert(number, Entry::read(entry, is_cleared));
+                }
             }
         }
         for number in core::mem::take(&mut self.dismissed_early) {
@@ -288,11 +304,22 @@ impl Outbox {
 
     /// What is to be written and is not being written, for `writer`; `None` for nothing.
     pub(crate) fn take_changes(&mut self, writer: Writer) -> Option<OutboxChanges> {
-        let mut changes = Vec::new();
-        self.entries.edit_each(Among::Unsaved, &mut |number, entry| changes.push(entry.change(number, writer)));
+        let (mut changes, mut durable) = (Vec::new(), 0);
+        self.entries.edit_each(Among::Unsaved, &mut |number, entry| {
+            durable += usize::from(matches!(entry.state, OutboxState::Durable(_)));
+            changes.push(entry.change(number, writer));
+        });
+        // New outcomes replace the oldest ones in the same write.
+        let mut forgotten =
+            if writer == Writer::Settle { core::mem::take(&mut self.forgotten) } else { BTreeSet::new() };
+        while self.kept_durable.len() > MAX_KEPT_DURABLE.saturating_sub(durable) {
+            forgotten.extend(self.kept_durable.pop_front());
+        }
+        for number in forgotten {
+            self.forgetting.push((writer, number));
+            changes.push(OutboxChange::Forget { number });
+        }
         if writer == Writer::Settle {
-            self.forgetting = core::mem::take(&mut self.forgotten);
-            changes.extend(self.forgetting.iter().map(|number| OutboxChange::Forget { number: *number }));
             self.is_settling = !changes.is_empty();
         }
         (!changes.is_empty()).then_some(OutboxChanges { key: self.key, changes })
@@ -308,7 +335,7 @@ impl Outbox {
 
     /// A write is durable. Gives what there is to tell.
     pub(crate) fn written(&mut self, writer: Writer) -> Vec<AppendUpdate> {
-        let mut updates = Vec::new();
+        let mut updates = core::mem::take(&mut self.untold);
         self.entries.edit_each(Among::Writing, &mut |number, entry| {
             if let Some((_, state)) = entry.writing.take_if(|(by, _)| *by == writer) {
                 (entry.saved, entry.saved_seal) = (state.clone(), entry.writing_seal);
@@ -330,18 +357,30 @@ impl Outbox {
         if writer == Writer::Settle {
             self.is_settling = false;
             self.write_attempts = 0;
-            self.forgetting.clear();
         }
+        self.forgetting.retain(|(by, _)| *by != writer);
         self.forget_oldest();
         updates
     }
 
     /// A write failed, as far as is known: it is written again, by itself, `delay_ms` of the attempt later.
     pub(crate) fn not_written(&mut self, writer: Writer, delay_ms: impl FnOnce(u32) -> u64, now_ms: u64) {
-        self.entries.edit_each(Among::Writing, &mut |_, entry| drop(entry.writing.take_if(|(by, _)| *by == writer)));
+        self.entries.edit_each(Among::Writing, &mut |_, entry| {
+            let written = entry.writing.take_if(|(by, _)| *by == writer);
+            // The write may have succeeded after all, so the entry needs a new mark before it is sent.
+            if matches!((written, &entry.saved), (Some((_, OutboxState::Queued)), OutboxState::Sent)) {
+                entry.saved = OutboxState::Queued;
+            }
+        });
+        for (by, number) in core::mem::take(&mut self.forgetting) {
+            if by == writer {
+                self.forgotten.insert(number);
+            } else {
+                self.forgetting.push((by, number));
+            }
+        }
         if writer == Writer::Settle {
             self.is_settling = false;
-            self.forgotten.extend(core::mem::take(&mut self.forgetting));
             self.write_not_before_ms = now_ms.saturating_add(delay_ms(self.write_attempts));
             self.write_attempts = self.write_attempts.saturating_add(1);
         }

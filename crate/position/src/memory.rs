@@ -43,6 +43,13 @@ fn row_key(PositionKey(key): PositionKey, first_item: u64) -> Vec<u8> {
     [&key.0[..], &first_item.to_be_bytes()].concat()
 }
 
+impl MemoryStore {
+    /// The fence of the current owner.
+    pub fn fence(&self) -> Fence {
+        Fence(self.inner.borrow().fence)
+    }
+}
+
 impl Store for MemoryStore {
     async fn take_fence(&self) -> Result<Fence, StoreError> {
         let mut inner = self.inner.borrow_mut();

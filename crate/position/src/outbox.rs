@@ -7,7 +7,7 @@
 //! ```
 //! The request is stored as it is sent, sealed already, and changes only where it had no effect: a retry that is not byte-identical
 //! is another message (CIP-39 §11.1). Numbers ascend in the order of [`crate::Store::enqueue`], from 1, and are not used again.
-//! An entry may be [held](hold) before it is queued.
+//! An entry may be [held](hold) before it is queued. A connected owner stores its own new entries as `Sent`.
 
 pub mod cursor;
 pub mod hold;

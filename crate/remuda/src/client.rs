@@ -103,7 +103,7 @@ pub struct Client {
     pub(crate) reading: crate::reading::Reading,
     pub(crate) extensions: Extensions,
     observer: Observer,
-    appends: GroupCommit,
+    appends: Rc<GroupCommit>,
     /// Random nonces that were not used yet.
     nonces: RefCell<Vec<[u8; 24]>>,
     void_appends: VoidPolicy,
@@ -150,7 +150,7 @@ impl Client {
             reading: crate::reading::Reading::default(),
             extensions: Extensions::default(),
             observer: Box::new(observer),
-            appends: GroupCommit::default(),
+            appends: Rc::default(),
             nonces: RefCell::default(),
             void_appends,
             stale_appends,
@@ -204,6 +204,7 @@ impl Client {
         inputs: Inputs,
     ) -> Result<(), Failure> {
         let (store, holder) = (Rc::clone(&self.store), Rc::clone(&self.credentials));
+        self.appends.driver.replace(Some(commands.clone()));
         let driver = Driver::new(store, holder, self.addresses.clone(), commands, inputs);
         Members::run(self, fence);
         let configure = |transports| EngineConfig {

@@ -18,14 +18,16 @@ use std::future::Future;
 use std::rc::Rc;
 
 use futures_channel::mpsc::{unbounded, UnboundedReceiver, UnboundedSender};
+use futures_channel::oneshot;
 use futures_util::future::{select, AbortHandle, Either, LocalBoxFuture};
 use futures_util::StreamExt;
 use remuda_client::{
-    ChainAnswer, CommandId, Engine, EngineConfig, Event, Failure, Loaded, Output, ProofScope, RangeAsker, RangeFault,
-    Start, TimeReading,
+    ChainAnswer, Clearance, CommandId, Engine, EngineConfig, Event, Failure, Loaded, Output, ProofScope, RangeAsker,
+    RangeFault, Start, TimeReading,
 };
 use remuda_position::history::HistoryStore;
 use remuda_position::outbox::cursor::Cursor;
+use remuda_position::outbox::writes::NewEntry;
 use remuda_position::outbox::OutboxEntry;
 use remuda_position::{commit_all, Committed, PositionKey, Store, StoreError};
 use remuda_session::{ApiMisuse, PostId, Slot, SocketId, TransportError, Transports};
@@ -76,6 +78,8 @@ enum Input {
     Committed(Result<Vec<Committed>, StoreError>),
     Outbox(Result<(Cursor, Vec<OutboxEntry>), StoreError>),
     Settled(Result<(), StoreError>),
+    Clear(Rc<Vec<NewEntry>>, oneshot::Sender<Clearance>),
+    Cleared(Vec<u64>),
     FloorBounds { accepted: Option<StreamPoint>, retained_from: Option<StreamPoint> },
     SubscribeClaimed(ProofScope, Start),
     AllowLeap(PositionKey, bool),
@@ -117,6 +121,18 @@ impl Commands {
     /// Queues a call of [`Engine::append_in_series`].
     pub fn append_in_series(&self, id: CommandId, append: AppendRequest, position: Position) {
         self.input(Input::AppendInSeries(id, Box::new(append), position));
+    }
+
+    /// Asks for [`Engine::clearance`]. It waits for the driver, so call it only after that has started.
+    pub async fn clearance(&self, appends: Rc<Vec<NewEntry>>) -> Option<Clearance> {
+        let (sender, answer) = oneshot::channel();
+        self.input(Input::Clear(appends, sender));
+        answer.await.ok()
+    }
+
+    /// Queues a call of [`Engine::handle_cleared`].
+    pub fn cleared(&self, numbers: Vec<u64>) {
+        self.input(Input::Cleared(numbers));
     }
 
     fn input(&self, input: Input) {
@@ -320,6 +336,11 @@ impl<S: Store + HistoryStore + 'static, H: Holder + 'static> Driver<S, H> {
             Input::Outbox(Err(error)) => engine.handle_outbox_failed(&error, now),
             Input::Settled(Ok(())) => engine.handle_settled(now),
             Input::Settled(Err(error)) => engine.handle_settle_failed(&error, now),
+            Input::Clear(appends, sender) => {
+                // The caller may have stopped waiting.
+                let _ = engine.clearance(&appends, now).map(|clearance| sender.send(clearance));
+            }
+            Input::Cleared(numbers) => engine.handle_cleared(&numbers),
             Input::Command(Command::Subscribe(spec)) => {
                 engine.subscribe(spec);
             }

@@ -117,6 +117,18 @@ impl AnyStore {
         Ok(AnyOutboxes { kind, store: self })
     }
 
+    /// As a writable [`Self::outboxes`], with the fence that holds in the transaction.
+    ///
+    /// # Errors
+    /// [`StoreError`].
+    pub async fn fenced_outboxes(&self) -> Result<(AnyOutboxes<'_>, Fence), StoreError> {
+        let (kind, fence) = match &self.kind {
+            Kind::Idb(store) => store.fenced_outboxes().await.map(|(rows, fence)| (Kind::Idb(rows), fence))?,
+            Kind::Memory(store) => (Kind::Memory(store), store.fence()),
+        };
+        Ok((AnyOutboxes { kind, store: self }, fence))
+    }
+
     /// Its health, as a status names it.
     pub fn health(&self) -> &'static str {
         match &self.kind {

@@ -114,7 +114,7 @@ impl Engine {
     }
 
     /// Whether a record appended now could precede the start of every subscription to its lane.
-    fn could_miss(&self, lane: &Bytes32) -> bool {
+    pub(super) fn could_miss(&self, lane: &Bytes32) -> bool {
         let following =
             || self.subscriptions.values().filter(|it| it.state != SubscriptionState::Failed && follows(it, lane));
         let is_covered = following().any(|it| it.state == SubscriptionState::Live || it.boundary.cursor().is_some());

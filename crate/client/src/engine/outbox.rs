@@ -4,6 +4,7 @@ use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use remuda_position::outbox::cursor::Cursor;
+use remuda_position::outbox::writes::NewEntry;
 use remuda_position::outbox::{DurableAppend, OutboxEntry, OutboxState, OutboxWrite};
 use remuda_position::{CheckpointEnd, DeliveredRecord, PositionKey, StoreError, StreamPoint};
 use remuda_session::{ErrorKind, ProviderError, Slot};
@@ -25,7 +26,7 @@ use crate::command::{Asker, PendingRequest};
 use crate::event::Event;
 use crate::failure::Failure;
 use crate::key_book::KeyBook;
-use crate::outbox::{Reading, Reconciliation, RepeatVerdict, Rules, Sharing, StalePolicy, Writer};
+use crate::outbox::{Clearance, Reading, Reconciliation, RepeatVerdict, Rules, Sharing, StalePolicy, Writer};
 use crate::start::Start;
 use crate::subscription::{Subscription, SubscriptionSpec, SubscriptionState};
 use crate::watermarks::Watermarks;
@@ -38,6 +39,32 @@ impl Engine {
     /// The database has more to append: it is read, and sent as soon as it can be.
     pub fn handle_enqueued(&mut self) {
         self.read_outbox();
+    }
+
+    /// Which of these new appends would be sent at once. Store those as sent, and then call [`Self::handle_cleared`].
+    pub fn clearance(&self, appends: &[NewEntry], now_ms: u64) -> Option<Clearance> {
+        let stream = self.keys.stream().filter(|_| self.can_send_appends())?;
+        let lane_id = appends.first()?.request.lane_id;
+        let is_fast = stream.delivery_class == DeliveryClass::Fast;
+        if is_fast && self.config.confirms_appends && self.could_miss(&lane_id) {
+            return None;
+        }
+        let mut clearance =
+            self.outbox.clear(appends, verifies(&self.subscriptions, &lane_id), self.config.fence, now_ms)?;
+        // A later owner sends a stored entry unchecked, so it must not have a key that is over.
+        let (generation, provider_ms) = (self.keys.encryption_generation(), self.clock.provider_ms(now_ms));
+        let is_valid = |NewEntry { request, .. }: &NewEntry| {
+            let has_expired = (1..=provider_ms).contains(&request.expires_at_ms);
+            let is_premature = request.encryption_generation > generation;
+            !has_expired && !is_premature && check_append(request, stream, generation, provider_ms).is_ok()
+        };
+        clearance.count = appends.iter().take(clearance.count).take_while(|it| is_valid(it)).count();
+        (clearance.count > 0).then_some(clearance)
+    }
+
+    /// These entries were stored as sent, under a [`Self::clearance`]. Call [`Self::handle_enqueued`] next.
+    pub fn handle_cleared(&mut self, numbers: &[u64]) {
+        self.outbox.note_cleared(numbers);
     }
 
     /// Tells by [`Event::Stale`] what waits for another seal: more can be sealed than before.
@@ -122,6 +149,9 @@ impl Engine {
         }
         self.outbox.cursor = cursor;
         let was_known = self.outbox.is_known();
+        for update in core::mem::take(&mut self.outbox.untold) {
+            self.tell(Event::Append(update));
+        }
         if self.outbox.take(entries) {
             self.ask_for_outbox();
         } else {

@@ -84,8 +84,10 @@ pub(super) struct Entry {
 }
 
 impl Entry {
-    pub(super) fn read(entry: OutboxEntry) -> Self {
-        let OutboxEntry { state, request, order, after, .. } = entry;
+    /// A cleared entry is stored as sent, but was not sent yet.
+    pub(super) fn read(entry: OutboxEntry, is_cleared: bool) -> Self {
+        let OutboxEntry { state: saved, request, order, after, .. } = entry;
+        let state = if is_cleared { OutboxState::Queued } else { saved.clone() };
         let seal = seal_of(&request);
         // Sent in another life: whether it arrived nobody here knows.
         let waits_since_ms = (state == OutboxState::Sent).then_some(0);
@@ -95,7 +97,7 @@ impl Entry {
             request,
             order,
             after,
-            saved: state.clone(),
+            saved,
             state,
             writing: None,
             is_in_flight: false,
@@ -147,6 +149,12 @@ impl Entry {
         self.writing.is_none() && self.is_saved()
     }
 
+    /// Whether it is queued, and marking it as sent needs no write.
+    pub(super) fn is_marked_already(&self) -> bool {
+        let is_stored = self.writing.is_none() && seal_of(&self.request) == self.saved_seal;
+        is_stored && matches!((&self.state, &self.saved), (OutboxState::Queued, OutboxState::Sent))
+    }
+
     pub(super) const fn has_expired(&self, provider_ms: u64) -> bool {
         self.request.expires_at_ms != 0 && self.request.expires_at_ms <= provider_ms
     }
@@ -168,9 +176,10 @@ impl Entry {
         matches!((&self.state, &self.saved), (OutboxState::Void(_), OutboxState::Void(_)))
     }
 
-    /// Whether it was not sent, and the database knows of nothing else.
+    /// Whether it was not sent, and the database knows of nothing else. A cleared entry counts until its first request.
     pub(super) fn is_at_rest(&self) -> bool {
-        self.state == OutboxState::Queued && self.saved == OutboxState::Queued && self.writing.is_none()
+        let is_new = self.sent_in.is_none() && !self.may_be_stored;
+        self.state == OutboxState::Queued && (self.saved == OutboxState::Queued || is_new) && self.writing.is_none()
     }
 
     pub(super) fn fail(&mut self, failure: &Failure) {

@@ -60,7 +60,7 @@ impl Outbox {
     }
 
     /// For a companion, the oldest entry of its lane that is not durable. Readers look for a change only after its message.
-    fn first_open_message(&self, companion: &Bytes32) -> u64 {
+    pub(super) fn first_open_message(&self, companion: &Bytes32) -> u64 {
         let lanes = if is_companion(companion) { self.entries.lanes() } else { &[] };
         let lane = lanes.iter().find(|it| it.id != *companion && belongs_to(companion, &it.id));
         lane.map_or(u64::MAX, |it| it.oldest().min(it.first(InLane::Provisional).unwrap_or(u64::MAX)))
@@ -104,8 +104,14 @@ impl Outbox {
     }
 
     /// How many more may be in flight.
-    fn room(&self) -> usize {
+    pub(super) fn room(&self) -> usize {
         MAX_IN_FLIGHT.saturating_sub(self.entries.set(Among::InFlight).len())
+    }
+
+    /// See [`STALL_MS`].
+    pub(super) fn is_stalled(&self, lane: &Lane, now_ms: u64) -> bool {
+        let oldest = self.entries.get(lane.oldest()).filter(|it| it.is_in_flight && it.order == AppendOrder::Ordered);
+        oldest.is_some_and(|it| now_ms > it.sent_at_ms.saturating_add(STALL_MS))
     }
 
     /// Marks the next entries as sent, and returns those that the database already has as sent. The oldest lane goes first.
@@ -127,12 +133,16 @@ impl Outbox {
                 break;
             }
             let Some(lane_id) = self.entries.get(head).map(|entry| entry.request.lane_id) else { continue };
-            self.advance_lane(lane_id, reconcile, now_ms, &mut due, &mut marked);
+            let before = (due.len(), marked);
+            // Entries that are marked without a write go in the next pass. Sending any entry brings that pass anyway.
+            while self.advance_lane(lane_id, reconcile, now_ms, &mut due, &mut marked) && due.len() == before.0 {
+                marked = before.1;
+            }
         }
         due
     }
 
-    /// `marked` counts the entries that get their room after a write.
+    /// `marked` counts the entries that get their room after a write. Returns whether it has marked one without a write.
     fn advance_lane(
         &mut self,
         lane_id: Bytes32,
@@ -140,11 +150,11 @@ impl Outbox {
         now_ms: u64,
         due: &mut Vec<(u64, AppendRequest)>,
         marked: &mut usize,
-    ) {
-        let Some(lane) = self.entries.lane(&lane_id) else { return };
-        let oldest = self.entries.get(lane.oldest()).filter(|it| it.is_in_flight && it.order == AppendOrder::Ordered);
-        // A mark needs a write, so it waits for the current one.
-        let marks = !self.is_settling && oldest.is_none_or(|it| now_ms <= it.sent_at_ms.saturating_add(STALL_MS));
+    ) -> bool {
+        let Some(lane) = self.entries.lane(&lane_id) else { return false };
+        let is_stalled = self.is_stalled(lane, now_ms);
+        // A mark that needs a write waits for the current one.
+        let marks = |entry: &Entry| !is_stalled && (!self.is_settling || entry.is_marked_already());
         let (room, mut is_behind_write) = (self.room(), false);
         let (mut ready, mut queued, mut late) = (Vec::new(), Vec::new(), Vec::new());
         let (mut lost, mut missed, mut unknown) = (None, None, Vec::new());
@@ -173,7 +183,7 @@ impl Outbox {
                 if lost.is_some() {
                     break;
                 }
-            } else if marks && taken + *marked < room {
+            } else if marks(entry) && taken + *marked < room {
                 *marked += 1;
                 is_behind_write = is_ordered;
                 queued.extend((entry.state == OutboxState::Queued).then_some(number));
@@ -198,11 +208,13 @@ impl Outbox {
                 entry.postponements += 1;
             }
         }
+        let mut has_marked = false;
         for number in queued {
             let Some(mut entry) = self.entries.edit(number) else { continue };
             if entry.has_expired(self.provider_ms) {
                 entry.fail(&expired());
             } else {
+                has_marked |= entry.is_marked_already();
                 (entry.state, entry.after, entry.is_checked) = (OutboxState::Sent, self.checkpoint, false);
             }
         }
@@ -213,6 +225,7 @@ impl Outbox {
             self.fail(number, &outcome_unknown());
         }
         due.append(&mut ready);
+        has_marked
     }
 
     /// When there is something to read, to write or, with `can_send`, to send.

@@ -3,7 +3,9 @@
 use alloc::string::ToString;
 use alloc::vec;
 
+use remuda_position::outbox::writes::NewEntry;
 use remuda_position::outbox::{AppendFailure, DurableAppend};
+use remuda_position::Fence;
 use remuda_wire::record::RecordId;
 use remuda_wire::{Bytes, Bytes24, ProviderEpoch, Remedy};
 
@@ -409,4 +411,61 @@ fn a_late_retry_is_sent_only_if_the_provider_or_the_log_would_show_the_first_att
         let has_failed = matches!(outbox.entries.get(1).expect("one").state, OutboxState::Failed(_));
         assert_eq!((is_due, has_failed), (is_sent, !is_sent), "{age_ms} {retention_ms} {reconciliation:?}");
     }
+}
+
+/// A pipelined outbox without entries.
+fn idle() -> Outbox {
+    let mut outbox = pipelined(1);
+    outbox.entries.remove(1);
+    outbox.last_number = 0;
+    outbox
+}
+
+/// Reads entries that this engine has cleared.
+fn read_cleared(outbox: &mut Outbox, numbers: &[u64]) {
+    outbox.note_cleared(numbers);
+    outbox.take(numbers.iter().map(|number| entry(*number, 0, OutboxState::Sent)).collect());
+    assert_eq!(outbox.untold.iter().map(|it| it.number).collect::<Vec<_>>(), numbers);
+}
+
+#[test]
+fn a_cleared_append_is_sent_without_a_write() {
+    let live = |_: &Bytes32| Some(Reconciliation { live_since_ms: Some(0), ..FOLLOWED });
+    let mut outbox = idle();
+    let appends = vec![NewEntry::new(entry(1, 0, OutboxState::Queued).request, AppendOrder::Ordered); 200];
+    let cleared = |outbox: &Outbox| outbox.clear(&appends, true, Fence(1), 0).map(|it| it.count);
+    assert_eq!(cleared(&outbox), Some(window::MAX_ENTRIES));
+    read_cleared(&mut outbox, &[1, 2]);
+    assert_eq!(cleared(&outbox), None, "behind entries that wait");
+    assert_eq!(outbox.due(&live, 0).len(), 2);
+    assert_eq!(outbox.next_write(0), None);
+    (1..=2).for_each(|number| outbox.submitted(number, number, 0));
+    assert_eq!(cleared(&outbox), Some(window::MAX_ENTRIES - 2));
+    outbox.take(vec![entry(3, 0, OutboxState::Sent)]);
+    assert_eq!(outbox.due(&live, 0), [], "another owner may have sent this one");
+}
+
+#[test]
+fn a_cleared_append_that_cannot_go_is_queued_and_needs_a_mark_after_a_failed_write() {
+    let mut outbox = idle();
+    read_cleared(&mut outbox, &[1]);
+    let changes = outbox.next_write(0).expect("changes").changes;
+    assert_eq!(changes, [OutboxChange::Become { number: 1, state: OutboxState::Queued, after: None }]);
+    outbox.not_written(Writer::Settle, |_| 0, 0);
+    assert_eq!(outbox.due(&NEVER, 0), [], "the database may have it as queued");
+    assert_eq!(send(&mut outbox, NEVER, 0), [1]);
+}
+
+#[test]
+fn an_outcome_replaces_the_oldest_in_its_own_write() {
+    let last = u64::try_from(MAX_KEPT_DURABLE).expect("few") + 1;
+    let state = |number| if number == last { OutboxState::Provisional(id(last)) } else { durable(number) };
+    let mut outbox = outbox((1..=last).map(|number| entry(number, 0, state(number))).collect());
+    outbox.place(last, durable(last));
+    let numbers = |it: OutboxChanges| it.changes.iter().map(OutboxChange::number).collect::<Vec<_>>();
+    assert_eq!(outbox.take_changes(Writer::Commit).map(numbers), Some(vec![last, 1]));
+    outbox.not_written(Writer::Commit, |_| 0, 0);
+    assert_eq!(outbox.next_write(0).map(numbers), Some(vec![last, 1]));
+    outbox.written(Writer::Settle);
+    assert_eq!(outbox.next_write(0), None);
 }

@@ -11,7 +11,7 @@ use super::index::{Entries, InLane, Lane};
 /// Fewer than [`super::MAX_IN_FLIGHT`], so that one busy lane leaves room for others.
 pub(super) const MAX_ENTRIES: usize = 96;
 /// Bounds what a refusal or a cut makes the client upload again.
-const MAX_BYTES: usize = 512 * 1024;
+pub(super) const MAX_BYTES: usize = 512 * 1024;
 
 /// Which appends of a lane share a window in the current session.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -24,6 +24,17 @@ pub(crate) enum Sharing {
     Verified,
     /// Also ordered ones. A standard stream recognises their retries.
     All,
+}
+
+impl Sharing {
+    /// Whether appends of this order share a window. `is_verified` says that a subscription verifies their lane.
+    pub(super) fn covers(self, order: AppendOrder, is_verified: bool) -> bool {
+        self >= match order {
+            AppendOrder::Unordered => Self::Unordered,
+            AppendOrder::Ordered if is_verified => Self::Verified,
+            AppendOrder::Ordered => Self::All,
+        }
+    }
 }
 
 pub(super) struct Window {
@@ -41,15 +52,10 @@ impl Window {
         let (oldest, flying) = (lane.oldest(), lane.set(InLane::Flying));
         let newest = flying.last().and_then(|number| entries.get(*number));
         let order = entries.get(oldest).map(|entry| entry.order).filter(|order| {
-            let needed = match order {
-                AppendOrder::Unordered => Sharing::Unordered,
-                AppendOrder::Ordered if is_verified => Sharing::Verified,
-                AppendOrder::Ordered => Sharing::All,
-            };
             // An answer can await its check after its session has ended. A later session knows nothing of that append.
             let is_current = |it: &Entry| it.sent_in.is_some_and(|(session, _)| session == entries.session());
             let can_follow = |it: &Entry| *order == AppendOrder::Unordered || !it.is_doomed && is_current(it);
-            sharing >= needed && newest.is_none_or(|it| it.order == *order && can_follow(it))
+            sharing.covers(*order, is_verified) && newest.is_none_or(|it| it.order == *order && can_follow(it))
         });
         let (after, size) = match order {
             Some(AppendOrder::Ordered) => (flying.last().copied().unwrap_or(0), lane.depth()),

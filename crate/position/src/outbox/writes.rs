@@ -8,7 +8,7 @@ use remuda_wire::Canonical;
 use super::hold::{Action, Barriers, Decided, Decision, HeldEntry, Hold, Holds, PageId};
 use super::rows::{Address, Transaction};
 use super::{AppendFailure, AppendOrder, OutboxEntry, OutboxHead, OutboxState, HEAD};
-use crate::StoreError;
+use crate::{CheckpointEnd, StoreError};
 
 /// An append on its way into an outbox.
 #[derive(Clone, Debug)]
@@ -22,12 +22,16 @@ pub struct NewEntry {
     pub hold: Option<Hold>,
     /// Present for an imported append that can never be sent.
     pub failure: Option<AppendFailure>,
+    /// Whether the owner will send it at once. It is then stored as sent, unless it is held.
+    pub is_cleared: bool,
+    /// The [`OutboxEntry::after`] of an entry that is stored as sent.
+    pub after: Option<CheckpointEnd>,
 }
 
 impl NewEntry {
     /// An append that is never held.
     pub const fn new(request: AppendRequest, order: AppendOrder) -> Self {
-        Self { request, order, hold: None, failure: None }
+        Self { request, order, hold: None, failure: None, is_cleared: false, after: None }
     }
 }
 
@@ -39,6 +43,8 @@ pub struct Added {
     pub number: u64,
     /// Whether the entry is held.
     pub is_held: bool,
+    /// Whether the entry is stored as sent.
+    pub is_sent: bool,
 }
 
 impl Address {
@@ -55,15 +61,19 @@ impl Address {
         let (outbox, mut holds) = if may_hold { self.current(&rows).await? } else { (self.clone(), Holds::default()) };
         let mut head = outbox.head(&rows).await?;
         let mut results = Vec::new();
-        for NewEntry { request, order, hold, failure } in appends {
+        for NewEntry { request, order, hold, failure, is_cleared, after } in appends {
             let hold = match hold.unwrap_or(Hold::Behind) {
                 Hold::Behind if outbox != *self => Hold::Moved,
                 other => other,
             };
             let number = head.next_number()?;
             let state = failure.map_or(OutboxState::Queued, OutboxState::Failed);
-            let new = HeldEntry { hold, entry: OutboxEntry { order, number, state, request, after: None } };
+            let mut new = HeldEntry { hold, entry: OutboxEntry { order, number, state, request, after: None } };
             let is_held = holds.barriers.holds(&new, outbox.stream_id);
+            let is_sent = is_cleared && !is_held && !new.entry.state.is_ended();
+            if is_sent {
+                (new.entry.state, new.entry.after) = (OutboxState::Sent, after);
+            }
             if is_held {
                 rows.put(&outbox.held_key(number), &new.to_bytes())?;
             } else if head.open(&new.entry) {
@@ -73,7 +83,7 @@ impl Address {
                 continue;
             }
             head.last_number = number;
-            results.push(Ok(Added { number, is_held }));
+            results.push(Ok(Added { number, is_held, is_sent }));
         }
         if holds.barriers.entries > 0 {
             outbox.put_holds(&rows, &holds)?;

@@ -1,6 +1,8 @@
 //! What a tab appends, and the disk under its outbox.
 
 use remuda_client::{Append, Failure, Repeat, RepeatVerdict};
+use remuda_position::outbox::rows::Address;
+use remuda_position::outbox::writes::NewEntry;
 use remuda_position::outbox::{AppendOrder, DurableAppend, OutboxState, OutboxWrite};
 use remuda_position::{Store, StoreError};
 use remuda_wire::preimage::keccak256;
@@ -35,10 +37,14 @@ impl World {
             None => request,
             Some(keyring) => keyring.seal(request, nonce).expect("a key"),
         };
-        let entry = now(self.store.enqueue_all(self.outbox, &[(request.clone(), self.order)]))
-            .expect("a store")
-            .remove(0)
-            .expect("room");
+        let mut appends = vec![NewEntry::new(request.clone(), self.order)];
+        if let Some(clearance) = self.with_engine(client, |engine, now_ms| engine.clearance(&appends, now_ms)) {
+            appends[0].is_cleared = clearance.fence == self.store.fence();
+            appends[0].after = clearance.after;
+        }
+        let outbox = Address::new(self.outbox, self.stream_id);
+        let added = now(outbox.add(&self.store, appends)).expect("a store").remove(0).expect("room");
+        let entry = added.number;
         if self.order == AppendOrder::Unordered {
             self.unordered.push(entry);
         }
@@ -46,7 +52,10 @@ impl World {
         if self.crash_here() {
             self.crash(client);
         } else {
-            self.with_engine(client, |engine, _| engine.handle_enqueued());
+            self.with_engine(client, |engine, _| {
+                engine.handle_cleared(added.is_sent.then_some(entry).as_slice());
+                engine.handle_enqueued();
+            });
         }
         entry
     }

@@ -2,11 +2,12 @@
 
 use remuda_position::outbox::rows::{self, Address};
 use remuda_position::outbox::OutboxKey;
-use remuda_position::StoreError;
+use remuda_position::{Fence, StoreError};
 use remuda_wire::{Bytes, Bytes32};
 
 use super::object_store::ObjectStore;
-use super::schema::OUTBOX;
+use super::schema::{META, OUTBOX};
+use super::store::stored_fence;
 use super::transaction::{Mode, Transaction};
 use super::IdbStore;
 
@@ -19,7 +20,18 @@ pub struct IdbOutboxes<'a> {
 
 impl IdbStore {
     pub(crate) fn outboxes(&self, is_writable: bool) -> Result<IdbOutboxes<'_>, StoreError> {
-        let transaction = self.begin(&[OUTBOX], if is_writable { Mode::WriteStrict } else { Mode::Read })?;
+        self.outboxes_in(&[OUTBOX], if is_writable { Mode::WriteStrict } else { Mode::Read })
+    }
+
+    /// A writable transaction, and the fence that holds in it.
+    pub(crate) async fn fenced_outboxes(&self) -> Result<(IdbOutboxes<'_>, Fence), StoreError> {
+        let outboxes = self.outboxes_in(&[OUTBOX, META], Mode::WriteStrict)?;
+        let fence = stored_fence(&outboxes.transaction.store(META)?, &self.stream).await;
+        Ok((outboxes, Fence(fence.map_err(|fault| self.explain(fault))?)))
+    }
+
+    fn outboxes_in(&self, stores: &[&str], mode: Mode) -> Result<IdbOutboxes<'_>, StoreError> {
+        let transaction = self.begin(stores, mode)?;
         let rows = ObjectStore { prefix: [].into(), ..transaction.store(OUTBOX)? };
         Ok(IdbOutboxes { store: self, transaction, rows })
     }

@@ -258,7 +258,7 @@ object! {
 }
 
 /// Zero where nobody has owned the stream yet.
-async fn stored_fence(meta: &ObjectStore, stream: &Bytes32) -> Result<u64, StoreError> {
+pub(super) async fn stored_fence(meta: &ObjectStore, stream: &Bytes32) -> Result<u64, StoreError> {
     let Some(bytes) = meta.get(&stream.0).await? else { return Ok(0) };
     StoredFence::from_bytes(&bytes).map(|fence| fence.generation).map_err(|_| StoreError::Corrupt)
 }

@@ -1,0 +1,87 @@
+/** The waits, commits and messages that appends cost. */
+import { collect } from "../support/demo-user.js";
+import type { Tab } from "../support/device.js";
+import { follow, put, startTeam } from "../support/team.js";
+import { expect, test } from "../support/test.js";
+import type { World } from "../support/world.js";
+
+const ONE_WAY_MS = 5;
+const SAFE = { encrypted: true, authors: true };
+
+/** Counts the strict commits and the IndexedDB requests of a tab's device. */
+function countStorage({ realm }: Tab) {
+  const counts = { commits: 0, requests: 0 };
+  const { IDBDatabase, IDBObjectStore } = realm.scope;
+  const watch = (prototype: object, method: string, note: (...args: unknown[]) => void): void => {
+    const original = prototype[method];
+    prototype[method] = function (...args: unknown[]): unknown {
+      note(...args);
+      return original.apply(this, args);
+    };
+  };
+  watch(IDBDatabase.prototype, "transaction", (_, mode) => {
+    counts.commits += Number(mode === "readwrite");
+  });
+  for (const method of ["get", "getAll", "getAllKeys", "put", "add", "delete", "openCursor", "openKeyCursor"])
+    watch(IDBObjectStore.prototype, method, () => counts.requests++);
+  return counts;
+}
+
+/** A page that has written to its lane, on a steady link. */
+async function openWriter(world: World, kind: object) {
+  world.holdsBatches = false;
+  const team = await startTeam(world, { ...SAFE, ...kind });
+  const device = team.device("alice");
+  device.link.latencyMs = [ONE_WAY_MS, ONE_WAY_MS];
+  const tab = device.open();
+  const client = await tab.imports.remuda.connect("/access");
+  await put(client, "first");
+  return { team, device, tab, client };
+}
+
+test("a lone message does not wait for its batch, and checkpoints are no more frequent", async (world) => {
+  const { client } = await openWriter(world, {});
+  await world.sleep(100);
+  const startMs = world.now;
+  await put(client, "lone");
+  expect(world.now - startMs).toBeLessThan(4 * ONE_WAY_MS);
+
+  const checkpoints = new Set<string>();
+  const durable: Promise<unknown>[] = [];
+  for (const endMs = world.now + 1_000; world.now < endMs; await world.sleep(20))
+    durable.push(put(client, "busy").then(({ evidence }) => checkpoints.add(evidence)));
+  await Promise.all(durable);
+  expect(checkpoints.size).toBeGreaterThan(5);
+  expect(checkpoints.size).toBeLessThanOrEqual(11);
+});
+
+for (const [name, kind, isRead] of [
+  ["a fast lane that the page reads", {}, true],
+  ["a fast lane that the page does not read", {}, false],
+  ["a standard lane", { class: "standard" }, false],
+] as const)
+  test(`a lone append to ${name} takes two strict commits`, async (world) => {
+    const { tab, client } = await openWriter(world, kind);
+    if (isRead) follow(client);
+    // The outbox then forgets an outcome for each new one.
+    await Promise.all(Array.from({ length: 260 }, () => put(client, "earlier")));
+    await world.sleep(2_000);
+    const counts = countStorage(tab);
+    const states: string[] = [];
+    client.addEventListener("append", ({ detail }) => states.push(detail.state));
+    await put(client, "lone");
+    await world.sleep(2_000);
+    expect([counts.commits, states]).toEqual([2, ["queued", "sent", "durable"]]);
+    expect(await collect(client.outbox())).toHaveLength(256);
+  });
+
+test("an append that cannot leave at once is stored as queued, and can be taken back", async (world) => {
+  const { device, client } = await openWriter(world, {});
+  device.link.stall(5_000);
+  const first = await client.append({ lane: "chat", payload: "in flight" });
+  await world.sleep(1_500);
+  const second = await client.append({ lane: "chat", payload: "behind a stall" });
+  await client.dismiss(second.entry);
+  await first.durable;
+  await expect(second.durable).rejects.toMatchObject({ code: "outbox/withdrawn" });
+});
