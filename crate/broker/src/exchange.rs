@@ -12,7 +12,7 @@ use remuda_wire::request::{AuthenticatedRequest, RequestBody};
 use remuda_wire::response::{Response, ResponseBody, SubscriptionState};
 use remuda_wire::retries::Once;
 use remuda_wire::session::{CompleteSession, OpenSession, SessionChallenge, SessionOpened};
-use remuda_wire::{pipelining, retries, Bytes32, ProviderEpoch};
+use remuda_wire::{joined, pipelining, retries, Bytes32, ProviderEpoch};
 use tokio::sync::watch;
 
 use crate::broker::Broker;
@@ -84,7 +84,7 @@ pub struct Options {
     pub slow_consumer: Duration,
     /// How long replaced snapshots, and the records that a snapshot covers, are kept. In milliseconds.
     pub history_ms: u64,
-    /// Whether sessions offer the extensions of appends: retries on a fast stream, and pipelining.
+    /// Whether sessions offer the extensions of appends: retries on a fast stream, pipelining and joined frames.
     pub pipelining: bool,
     /// Whether every batch waits `fast_batch_max_ms` from its first record, as CIP-39 allows. Tests use it to lose provisional records.
     pub holds_batches: bool,
@@ -218,7 +218,7 @@ impl Exchange {
         let request_id = open.request_id;
         let mut session_id = random32()?;
         if self.options.pipelining {
-            session_id = pipelining::offer(retries::offer(session_id));
+            session_id = pipelining::offer(retries::offer(joined::offer(session_id)));
         }
         Ok(match self.open_session(open, (session_id, random32()?)) {
             Ok((challenge, pending)) => (ServerMessage::SessionChallenge(challenge), Some(pending)),

@@ -3,7 +3,7 @@
 use alloc::vec::Vec;
 
 use remuda_wire::request::RequestBody;
-use remuda_wire::{Bytes32, Canonical, Signature, Writer};
+use remuda_wire::{joined, Bytes32, Canonical, Signature};
 
 use crate::body_limit::BodyLimit;
 use crate::conversation::Pending;
@@ -12,7 +12,7 @@ use crate::request::Signing;
 use crate::subscription::SubscriptionKind;
 
 /// The most requests that a provider takes in one body.
-pub(crate) const MAX_REQUESTS: usize = 128;
+pub(crate) const MAX_REQUESTS: usize = joined::MAX_FRAMES;
 /// The bytes of a request beside its body, with its length in the batch.
 const OVERHEAD_BYTES: usize = 217;
 
@@ -82,23 +82,16 @@ impl Batch {
     /// The body of a signed batch. A single request travels as CIP-39's plain frame.
     pub fn into_body(self) -> (Vec<u8>, Sent) {
         let is_batch = self.requests.len() > 1;
-        let mut writer = Writer::with_capacity(self.bytes);
+        let mut frames = Vec::new();
         let mut sent = Sent { pending: Vec::new(), bodies: Vec::new(), bytes: self.bytes, was_full: self.is_full };
-        if is_batch {
-            writer.length(self.requests.len());
-        }
         for Signing { pending, request, signature, .. } in self.requests {
             sent.pending.push(pending);
             if is_batch {
                 sent.bodies.push((pending.handle(), request.body().clone()));
             }
-            let frame = request.sign(signature.unwrap_or(Signature::ZERO));
-            if is_batch {
-                writer.length(frame.len());
-            }
-            writer.raw(&frame);
+            frames.push(request.sign(signature.unwrap_or(Signature::ZERO)));
         }
-        (writer.into_bytes(), sent)
+        (joined::join(&frames), sent)
     }
 }
 

@@ -13,6 +13,7 @@
 //!
 //! Requests are sent in order, as they are signed: counters are contiguous in the order of sending. Consecutive appends are
 //! signed together, because each signature is a round trip to another thread. Other requests are signed one at a time.
+//! If the session offers joined frames, the requests that were signed together share a message, and so may the peer's frames.
 //! A subscription is granted credit when what is outstanding fell below half of its
 //! target. A connection that brought nothing for long is asked for a sign of life by a credit request that grants nothing,
 //! because a browser tells of no ping.
@@ -23,7 +24,7 @@ use alloc::vec::Vec;
 use remuda_wire::frame::ServerFrame;
 use remuda_wire::request::{Credit, CreditRequest, RequestBody};
 use remuda_wire::response::ResponseBody;
-use remuda_wire::{Bytes32, Remedy, Signature};
+use remuda_wire::{joined, Bytes32, DecodeError, Remedy, Signature};
 use vecmap::VecMap;
 
 use crate::config::SessionConfig;
@@ -215,11 +216,21 @@ impl WebSocketSession {
         if self.socket() != Some(socket) {
             return;
         }
-        match ServerFrame::from_bytes(bytes) {
-            Ok(frame) => self.apply(frame, now_ms),
-            Err(error) => self.fail(CloseCause::Violation(error.into()), now_ms),
+        if let Err(error) = self.apply_message(socket, bytes, now_ms) {
+            self.fail(CloseCause::Violation(error.into()), now_ms);
         }
         self.advance(now_ms);
+    }
+
+    fn apply_message(&mut self, socket: SocketId, bytes: &[u8], now_ms: u64) -> Result<(), DecodeError> {
+        let may_be_joined = matches!(&self.state, State::Open(open) if open.joins_frames());
+        for frame in if may_be_joined { joined::split(bytes)? } else { alloc::vec![bytes] } {
+            // An earlier frame may have ended the session.
+            if self.socket() == Some(socket) {
+                self.apply(ServerFrame::from_bytes(frame)?, now_ms);
+            }
+        }
+        Ok(())
     }
 
     /// The connection ended, or could not be opened.
@@ -249,12 +260,7 @@ impl WebSocketSession {
                 if let Some(signing) = open.signing.iter_mut().find(|it| it.digest == *digest) {
                     signing.signature = Some(signature);
                 }
-                while let Some(signature) = open.signing.first().and_then(|it| it.signature) {
-                    let Signing { pending, request, .. } = open.signing.remove(0);
-                    let message = request.sign(signature);
-                    let timeout_ms = self.config.request_timeout_ms.saturating_add(upload_ms(message.len()));
-                    open.deadlines.push_back((pending.handle(), now_ms, timeout_ms));
-                    open.conversation.pending.push(pending);
+                for message in open.take_signed(self.config.request_timeout_ms, now_ms) {
                     self.outputs.push_back(Output::Send { socket: open.socket, message });
                 }
                 self.state = State::Open(open);
@@ -613,6 +619,36 @@ impl WebSocketSession {
 }
 
 impl OpenState {
+    fn joins_frames(&self) -> bool {
+        joined::is_offered(&self.open.session_id())
+    }
+
+    /// The messages of the requests that can be sent now. Those requests then await their answers.
+    fn take_signed(&mut self, timeout_ms: u64, now_ms: u64) -> Vec<Vec<u8>> {
+        let (joins, mut frames) = (self.joins_frames(), Vec::new());
+        if joins && self.signing.iter().any(|it| it.signature.is_none()) {
+            return frames;
+        }
+        let mut handles = Vec::new();
+        while let Some(signature) = self.signing.first().and_then(|it| it.signature) {
+            let Signing { pending, request, .. } = self.signing.remove(0);
+            handles.push(pending.handle());
+            self.conversation.pending.push(pending);
+            frames.push(request.sign(signature));
+        }
+        // A request is answered only after its whole message has arrived.
+        let shared_bytes = if joins { frames.iter().map(Vec::len).sum() } else { 0 };
+        for (handle, frame) in handles.into_iter().zip(&frames) {
+            let bytes = frame.len().max(joined::MAX_SOCKET_BYTES.min(shared_bytes));
+            self.deadlines.push_back((handle, now_ms, timeout_ms.saturating_add(upload_ms(bytes))));
+        }
+        if joins {
+            joined::pack(&frames)
+        } else {
+            frames
+        }
+    }
+
     /// True for a subscription that is open, or that a request on its way opens.
     fn knows(&self, subscription_id: &Bytes32) -> bool {
         let on_their_way = self.conversation.pending.iter().chain(self.signing.iter().map(|it| &it.pending));

@@ -16,6 +16,7 @@
 //! | [`receipt`], [`signed`], [`preimage`] | §14 receipts, the signing registry, every hash preimage |
 //! | [`retention`], [`snapshot`] | §15 retention anchors and snapshots |
 //! | [`claim`] | `CLAIMS.md`: the provider's signed word on where a stream ends |
+//! | [`joined`] | `PIPELINING.md`: several frames in one message |
 //! | [`pipelining`] | `PIPELINING.md`: ordered appends without a round trip each |
 //! | [`erasure`], [`payload`] | `ERASURE.md`: the owner's orders, and the payloads that they erase |
 //! | [`outline`], [`summary`] | `OUTLINE.md`, `SUMMARY.md`: proofs that a lane lacks no batch |
@@ -51,6 +52,7 @@ pub mod grant;
 pub mod grant_flags;
 pub mod group;
 pub mod group_revision;
+pub mod joined;
 pub mod key;
 pub mod key_batch;
 pub mod lane;

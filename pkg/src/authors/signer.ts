@@ -34,7 +34,10 @@ export interface Identity {
 
 export class Signer {
   readonly #lanes = new Map<string, string>();
-  #turn: Promise<unknown> = Promise.resolve();
+  /** Resolves once the latest burst and all earlier ones are signed. */
+  #turn: Promise<void> | undefined;
+  /** The signatures of the next burst. */
+  readonly #burst: Promise<Uint8Array>[] = [];
 
   constructor(
     private readonly remuda: Remuda,
@@ -60,11 +63,16 @@ export class Signer {
       const unsigned = { kind: RECORD, content: addsDate ? withDate(content, signedAtMs ?? nowMs) : content };
       return this.#sign(record.lane, messageId, { ...unsigned, isHeld }, signAs ?? undefined);
     };
-    const turn = Promise.all([sign(), this.#turn]).then(([payload]) => ({
-      answer: send({ ...record, messageId, payload }),
-    }));
-    this.#turn = Promise.allSettled([turn, this.#turn]).then(() => undefined);
-    return (await turn).answer;
+    const signing = sign();
+    if (this.#burst.push(signing) === 1) this.#turn = this.#endBurst();
+    const [payload] = await Promise.all([signing, this.#turn]);
+    return send({ ...record, messageId, payload });
+  }
+
+  /** Each signature arrives in a task of its own. A burst waits for its last one, so that it reaches the worker together. */
+  async #endBurst(): Promise<void> {
+    await this.#turn;
+    await Promise.allSettled(this.#burst.splice(0));
   }
 
   /** `receipt` is the checkpoint that the snapshot is for. */

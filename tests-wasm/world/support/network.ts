@@ -72,8 +72,9 @@ export class Network {
       fetch: (...args) => this.#servers.get(host)?.fetch(...args) ?? Promise.reject(new Refusal()),
       socket: (...args) => this.#servers.get(host)?.socket?.(...args),
     };
-    for (const wrapper of this.#wrappers) if (wrapper.host === host) server = { ...server, ...wrapper.wrap(server) };
-    return server;
+    const wrappers = [...this.#wrappers].filter((wrapper) => wrapper.host === host);
+    for (const wrapper of wrappers) server = { ...server, ...wrapper.wrap(server) };
+    return wrappers.length > 0 ? withSingleFrames(server) : server;
   }
 
   /** Adds an event to the trace. `REMUDA_TRACE=1` prints it. */
@@ -175,4 +176,26 @@ export class Connection {
     const { clock } = this.link.network;
     clock.at(clock.now + this.link.delayMs(), () => void this.onReset());
   }
+}
+
+/** Splits a client's joined frames (`spec/PIPELINING.md`), so that a proxy sees single ones. The provider then joins none either. */
+function withSingleFrames(server: Required<Server>): Required<Server> {
+  return {
+    ...server,
+    socket(...args) {
+      const peer = server.socket(...args);
+      const send = (message: Uint8Array): void => {
+        for (const frame of framesOf(message)) peer.send(frame);
+      };
+      return peer && { send, close: (code) => peer.close(code) };
+    },
+  };
+}
+
+function framesOf(message: Uint8Array): Uint8Array[] {
+  if (message[0] !== 0) return [message];
+  const [bytes, frames] = [Buffer.from(message), []];
+  for (let at = 4; at < bytes.length; at += 4 + frames.at(-1).length)
+    frames.push(new Uint8Array(bytes.subarray(at + 4, at + 4 + bytes.readUInt32BE(at))));
+  return frames;
 }

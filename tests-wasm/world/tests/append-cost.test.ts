@@ -1,8 +1,11 @@
 /** The waits, commits and messages that appends cost. */
 import { collect } from "../support/demo-user.js";
 import type { Tab } from "../support/device.js";
+import type { Peer } from "../support/network.js";
+import type { Provider } from "../support/provider.js";
 import { follow, put, startTeam } from "../support/team.js";
 import { expect, test } from "../support/test.js";
+import { callsTo } from "../support/workers.js";
 import type { World } from "../support/world.js";
 
 const ONE_WAY_MS = 5;
@@ -85,3 +88,43 @@ test("an append that cannot leave at once is stored as queued, and can be taken 
   await first.durable;
   await expect(second.durable).rejects.toMatchObject({ code: "outbox/withdrawn" });
 });
+
+/** Counts the WebSocket messages of the provider, in both directions. */
+function countMessages(provider: Provider) {
+  const counts = { up: 0, down: 0 };
+  const socket = provider.socket.bind(provider);
+  const counting = (peer: Peer, way: keyof typeof counts): Peer => ({
+    send(message) {
+      counts[way]++;
+      peer.send(message);
+    },
+    close: (code) => peer.close(code),
+  });
+  provider.socket = (request, client) => counting(socket(request, counting(client, "down")), "up");
+  return counts;
+}
+
+for (const offersExtensions of [true, false])
+  test(`a burst is posted together, and ${offersExtensions ? "shares" : "with only CIP-39 does not share"} messages`, async (world) => {
+    world.holdsBatches = false;
+    const count = offersExtensions ? 500 : 40;
+    const team = await startTeam(world, SAFE, offersExtensions ? [] : ["--no-pipelining"]);
+    const messages = countMessages(team.provider);
+    const device = team.device("alice");
+    device.link.latencyMs = [ONE_WAY_MS, ONE_WAY_MS];
+    const tab = device.open();
+    const chat = await (await tab.imports.remuda.connect("/access")).messages("chat");
+    await (await chat.append("first")).durable;
+    await world.sleep(1_000);
+
+    const [storage, posts] = [countStorage(tab), callsTo(tab, "append")];
+    Object.assign(messages, { up: 0, down: 0 });
+    const numbers = Array.from({ length: count }, (_, number) => number);
+    const records = await Promise.all(numbers.map(async (number) => (await chat.append(number)).durable));
+    expect(records.map(({ sequence }) => Number(sequence - records[0].sequence))).toEqual(numbers);
+    expect(posts.map((calls) => calls.length)).toEqual([1, count - 1]);
+    if (!offersExtensions) return expect(messages.up).toBeGreaterThanOrEqual(count);
+    expect((messages.up + messages.down) / count).toBeLessThanOrEqual(0.2);
+    // Each entry is written once in each of its four states.
+    expect(storage.requests / count).toBeLessThanOrEqual(4.1);
+  });

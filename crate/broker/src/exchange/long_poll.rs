@@ -4,7 +4,7 @@
 use remuda_wire::frame::{ClientFrame, ClientMessage, ServerMessage};
 use remuda_wire::request::{AuthenticatedRequest, Credit, RequestBody};
 use remuda_wire::response::{Response, ResponseBody};
-use remuda_wire::{bound, pipelining, Bytes32, DecodeError, Reader};
+use remuda_wire::{bound, joined, pipelining, Bytes32, DecodeError};
 
 use super::wait::Wait;
 use super::{body, Exchange, Staged};
@@ -15,33 +15,22 @@ use crate::pipeline::Pipeline;
 use crate::refusal::{Code, Refusal};
 use crate::session::{Session, SessionState, Transport};
 
-/// The requests of one body. Their answers leave half of a response to the subscriptions.
-const MAX_REQUESTS: usize = bound::MAX_SERVER_FRAMES_PER_BATCH / 2;
+// The answers to one body leave half of a response to the subscriptions.
+const _: () = assert!(joined::MAX_FRAMES <= bound::MAX_SERVER_FRAMES_PER_BATCH / 2);
 /// Once the answers have this size, the remaining requests of their batch are refused.
 const MAX_ANSWER_BYTES: usize = 4 << 20;
 
 /// Decodes the body of a long-poll request: one frame, or a batch of requests.
 ///
 /// # Errors
-/// The first fault in reading order.
+/// A fault of the batch, or else the first fault of a frame.
 pub fn decode_body(bytes: &[u8]) -> Result<Vec<ClientFrame>, DecodeError> {
-    // A frame starts with its version, and a batch with the high byte of its count.
-    if bytes.first() != Some(&0) {
-        return Ok(vec![ClientFrame::from_bytes(bytes)?]);
-    }
-    let mut reader = Reader::new(bytes);
-    let count = reader.length(MAX_REQUESTS);
-    reader.require(count > 0, DecodeError::Empty);
-    let mut frames = Vec::new();
-    for _ in 0..count {
-        let length = reader.length(bound::MAX_WIRE_FRAME_BYTES);
-        let frame = reader.take(length);
-        reader.result()?;
+    let decode = |frame| {
         let frame = ClientFrame::from_bytes(frame)?;
-        reader.require(matches!(frame.0, ClientMessage::Request(_)), DecodeError::UnknownTag);
-        frames.push(frame);
-    }
-    reader.finish().map(|()| frames)
+        let is_allowed = matches!(frame.0, ClientMessage::Request(_)) || !joined::is_joined(bytes);
+        is_allowed.then_some(frame).ok_or(DecodeError::UnknownTag)
+    };
+    joined::split(bytes)?.into_iter().map(decode).collect()
 }
 
 impl Exchange {

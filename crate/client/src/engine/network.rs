@@ -13,7 +13,7 @@ use remuda_wire::context::FinalizedView;
 use remuda_wire::record::RecordId;
 use remuda_wire::response::ResponseBody;
 use remuda_wire::verdict::{Refusal, VerifyError};
-use remuda_wire::{retries, Bytes32, Canonical, Remedy, Signature};
+use remuda_wire::{joined, retries, Bytes32, Canonical, Remedy, Signature};
 
 use super::group::start_at_floor;
 use super::{Engine, Output, Reread};
@@ -114,7 +114,9 @@ impl Engine {
     pub fn handle_message(&mut self, socket: SocketId, bytes: &[u8], now_ms: u64) {
         self.work_bytes = self.work_bytes.saturating_add(bytes.len());
         self.heard_ms = Some(now_ms);
-        self.note_version(bytes);
+        if !joined::is_joined(bytes) {
+            self.note_version(bytes);
+        }
         self.channel.handle_message(socket, bytes, now_ms);
         self.handle_channel(now_ms);
     }

@@ -1,4 +1,5 @@
 //! The requests of presence and of the inbox that a WebSocket carries between its CBQS frames. `spec/PRESENCE.md` has the format.
+//! This layer also splits and joins the frames that share a message (`spec/PIPELINING.md`).
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -8,6 +9,7 @@ use futures_util::future::{select_all, BoxFuture};
 use remuda_broker::exchange::{Ended, Exchange};
 use remuda_broker::inbox;
 use remuda_broker::presence::{self, Poll, Speaker, Update, MAX_BODY_BYTES};
+use remuda_wire::joined;
 use serde::{Deserialize, Serialize};
 
 use super::denied::Denied;
@@ -19,6 +21,8 @@ const PREFIX: &[u8] = b"PR";
 const MAX_POLLS: usize = 256;
 /// A longer answer would delay records, so the client must fetch it over HTTP.
 const MAX_REPLY_BYTES: usize = 256 << 10;
+/// A shorter round keeps a message for each frame, because those are compressed.
+const MIN_JOINED_ROUND: usize = 16;
 const MALFORMED: Ended = (1002, "a presence message is malformed");
 
 static CONNECTIONS: AtomicU64 = AtomicU64::new(0);
@@ -60,13 +64,16 @@ pub struct PresenceLink<'a> {
     number: u64,
     polls: Vec<HeldPoll<'a>>,
     has_spoken: bool,
+    /// The client has sent joined frames, so it takes them too.
+    takes_joined: bool,
 }
 
 impl<'a> PresenceLink<'a> {
     /// Starts a connection.
     pub fn new(endpoint: &'a dyn Endpoint) -> Self {
         let number = CONNECTIONS.fetch_add(1, Ordering::Relaxed);
-        Self { link: endpoint.connect(), exchange: endpoint.exchange(), number, polls: Vec::new(), has_spoken: false }
+        let (link, exchange) = (endpoint.connect(), endpoint.exchange());
+        Self { link, exchange, number, polls: Vec::new(), has_spoken: false, takes_joined: false }
     }
 
     /// Takes messages that arrived together, as [`Link::take`] does.
@@ -74,9 +81,22 @@ impl<'a> PresenceLink<'a> {
     /// # Errors
     /// When the store fails.
     pub async fn take(&mut self, messages: Vec<Vec<u8>>) -> Result<Result<Frames, Ended>> {
-        let (presence, frames): (Vec<_>, Vec<_>) = messages.into_iter().partition(|it| it.starts_with(PREFIX));
+        let (mut presence, mut frames) = (Vec::new(), Vec::new());
+        for message in messages {
+            if message.starts_with(PREFIX) {
+                presence.push(message);
+            } else if joined::is_joined(&message) && self.exchange.options.pipelining {
+                self.takes_joined = true;
+                match joined::split(&message) {
+                    Ok(parts) => frames.extend(parts.into_iter().map(<[u8]>::to_vec)),
+                    Err(error) => return Ok(Err((MALFORMED.0, error.code()))),
+                }
+            } else {
+                frames.push(message);
+            }
+        }
         let mut sent = match self.link.take(&frames).await? {
-            Ok(sent) => sent,
+            Ok(sent) => self.pack(sent),
             ended => return Ok(ended),
         };
         for message in presence {
@@ -103,13 +123,22 @@ impl<'a> PresenceLink<'a> {
     /// When the store fails.
     pub async fn ready(&mut self) -> Result<Frames> {
         if self.polls.is_empty() {
-            return self.link.ready().await;
+            return self.link.ready().await.map(|frames| self.pack(frames));
         }
         let (answer, index) = tokio::select! {
-            frames = self.link.ready() => return frames,
+            frames = self.link.ready() => return frames.map(|frames| self.pack(frames)),
             (answer, index, _) = select_all(self.polls.iter_mut().map(|poll| &mut poll.answer)) => (answer, index),
         };
         Ok(vec![reply(self.polls.swap_remove(index).id, answer.map(Some))?])
+    }
+
+    /// The messages of a round of frames.
+    fn pack(&self, frames: Frames) -> Frames {
+        if self.takes_joined && frames.len() >= MIN_JOINED_ROUND {
+            joined::pack(&frames)
+        } else {
+            frames
+        }
     }
 
     /// Returns the outcome, if there is one to send now.

@@ -8,7 +8,7 @@ use anyhow::{ensure, Result};
 use axum::http::{header, HeaderMap};
 use flate2::{Compress, Compression, Decompress, FlushCompress, FlushDecompress, Status};
 use remuda_wire::frame::{ServerFrame, ServerMessage};
-use remuda_wire::Bytes32;
+use remuda_wire::{joined, Bytes32};
 
 /// The answer to an offer. Without the client's context, a connection keeps nothing for the messages that it receives.
 pub(super) const AGREEMENT: &str = "permessage-deflate; client_no_context_takeover";
@@ -52,7 +52,8 @@ impl Deflater {
 
     /// The compressed message, which must be sent. `None` means that the frame is sent as it is.
     pub fn compress(&mut self, frame: &[u8]) -> Result<Option<Vec<u8>>> {
-        if frame.len() > MAX_FRAME_BYTES {
+        // Joined frames may be of several lanes.
+        if frame.len() > MAX_FRAME_BYTES || joined::is_joined(frame) {
             return Ok(None);
         }
         // Otherwise the writer of one lane could guess the text of another from the sizes of messages.
@@ -130,7 +131,7 @@ mod tests {
         let mut connections = [(); 2].map(|()| (Deflater::new(true), Decompress::new(false)));
         for round in 0..60_u8 {
             for (index, (deflater, client)) in (0..).zip(&mut connections) {
-                let frame = noise(index * 100 + round / 2, 1 + usize::from(round / 2) * 89);
+                let frame = [vec![1], noise(index * 100 + round / 2, usize::from(round / 2) * 89)].concat();
                 let Some(message) = deflater.compress(&frame).expect("compressed") else {
                     assert!(frame.len() > MAX_FRAME_BYTES);
                     continue;
@@ -184,6 +185,7 @@ mod tests {
             let mut deflater = Deflater::new(is_encrypted);
             let is_matched = |lane| deflater.compress(&delivery(lane)).expect("compressed").expect("small").len() < 500;
             assert_eq!([7, 7, 8, 7].map(is_matched), expected);
+            assert_eq!(deflater.compress(&joined::join(&[delivery(7), delivery(8)])).expect("skipped"), None);
         }
     }
 

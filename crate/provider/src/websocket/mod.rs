@@ -1,4 +1,4 @@
-//! The canonical transport (§13), `GET /cbqs`: one canonical frame in each binary message, both ways.
+//! The canonical transport (§13), `GET /cbqs`: one canonical frame in each binary message, both ways, unless the client joins them.
 
 mod deflate;
 mod flags;

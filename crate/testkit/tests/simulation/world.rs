@@ -571,7 +571,8 @@ impl World {
                     let tab = &mut self.clients[client];
                     tab.count_sent(&message);
                     if let Some(socket) = tab.sockets.get(&socket) {
-                        socket.send(message);
+                        let frames = remuda_wire::joined::split(&message).expect("we send canonical messages");
+                        frames.into_iter().for_each(|frame| socket.send(frame.to_vec()));
                     }
                 }
                 Output::Disconnect { socket } => drop(self.clients[client].sockets.remove(&socket)),
