@@ -227,12 +227,17 @@ pub fn admit(stored: &Seat, fresh: &Seat) -> Admission {
 fn allows_more(one: &StreamGrant, other: &StreamGrant) -> bool {
     Verb::ALL.into_iter().any(|verb| one.verbs.contains(verb) && !other.verbs.contains(verb))
         || (may_close_lanes(one) && !may_close_lanes(other))
+        || (reads_old_edits(one) && !reads_old_edits(other))
         || (other.group_scope != GroupScope::Any && other.group_scope != one.group_scope)
         || !other.lane_scope.covers(&one.lane_scope)
 }
 
 fn may_close_lanes(grant: &StreamGrant) -> bool {
     grant.verbs.contains(Verb::LaneAdmin) && grant_flags::of(&grant.grant_nonce) & grant_flags::NO_CLOSING == 0
+}
+
+fn reads_old_edits(grant: &StreamGrant) -> bool {
+    grant_flags::of(&grant.grant_nonce) & grant_flags::OLD_EDITS != 0
 }
 
 /// The generations of an answer's data keys. `None` if a key is malformed.
