@@ -1,6 +1,6 @@
 /** `remuda/observe`: what a client does, as counters, as marks of the browser's profiler, and for OpenTelemetry. */
 import { isArrayBuffer } from "./common/binary-types.js";
-import type { Remuda, RemudaEvents } from "./cbqs/remuda.js";
+import type { Remuda, RemudaEvents } from "./cbqs/page/remuda.js";
 import type { AppendEvent } from "./cbqs/types.js";
 
 /** What was counted since the observation began. */

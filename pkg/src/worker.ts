@@ -1,6 +1,6 @@
 /** The client's dedicated worker. */
-import { streamService } from "./cbqs/service.js";
-import { workerEnvironment } from "./cbqs/environment.js";
+import { streamService } from "./cbqs/worker/service.js";
+import { workerEnvironment } from "./cbqs/worker/environment.js";
 import { loadKernels } from "./common/simd.js";
 import { serve } from "./runtime/host.js";
 

@@ -8,5 +8,5 @@ export { lanesOf } from "./yjs/lanes.js";
 export type { Lanes } from "./yjs/lanes.js";
 export { unsentDocuments } from "./yjs/unsent-documents.js";
 export type { Completeness, DocumentAuthor, DurablePlace, ProviderOptions, PublishedSnapshot, Room } from "./yjs/types.js";
-export { httpSnapshotStore } from "./cbqs/store/store.js";
+export { httpSnapshotStore } from "./cbqs/page/store/store.js";
 export type { SnapshotStore } from "./cbqs/store/types.js";

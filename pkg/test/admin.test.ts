@@ -6,7 +6,7 @@ import { keccak_256 } from "@noble/hashes/sha3.js";
 import { expect, test } from "vitest";
 import * as ownGrant from "../src/access/own-grant.js";
 import * as admin from "../src/admin.js";
-import { rightsOf } from "../src/cbqs/access.js";
+import { rightsOf } from "../src/cbqs/page/access.js";
 
 const hex = (value) => Buffer.from(value).toString("hex");
 const bytes = (digits: string) => new Uint8Array(Buffer.from(digits, "hex"));

@@ -12,7 +12,7 @@ const RULES = [
     example: 'new Database("remuda-notes", "rows")',
     // The journal of a feed's publisher and the owner's state belong to no user.
     allowed:
-      /^(keys\/|runtime\/sign-out\/|common\/database|documents\/(database|table)|cbqs\/(session|setup)|watchtower\/journal|platform\/browser\/state)/,
+      /^(keys\/|runtime\/sign-out\/|common\/database|documents\/(database|table)|cbqs\/(page\/session|page\/setup)|watchtower\/journal|platform\/browser\/state)/,
   },
   {
     rule: "only the user's store builds a user's prefix",
@@ -32,7 +32,7 @@ const RULES = [
     example: "const tabs = store.isDurable ? new BroadcastChannel(name) : null;",
     // These choose the storage, the keys and the worker's role, or report that choice.
     allowed:
-      /^(keys\/user-store|documents\/|runtime\/|node\/|streaming\/|access\/(connect|device-keys|opener|start)\.|client\/api|cbqs\/(remuda|service))/,
+      /^(keys\/user-store|documents\/|runtime\/|node\/|streaming\/|access\/(start\/connect|start\/device-keys|start\/opener|start\/start)\.|client\/api|cbqs\/(page\/remuda|worker\/service))/,
   },
   {
     rule: "a feature uses `session` and `port`, not the client's `setup` and `worker`",
@@ -40,7 +40,7 @@ const RULES = [
       /(?<!options|given|access|each)\??\.(setup|worker)\b(?!\.[jt]s)|\b(setup|worker)\b[\w, ]*\}(: Remuda| = [\w.#]*(emuda|lient)\b)/,
     example: "const { status, worker } = this.remuda;",
     // These are the facades themselves.
-    allowed: /^(cbqs\/(remuda|requests|subscription)|streaming\/mls\/client)\.ts/,
+    allowed: /^(cbqs\/(page\/remuda|page\/requests|page\/subscription)|streaming\/mls\/client)\.ts/,
   },
   {
     rule: "only `unsent/` looks for unsent edits in localStorage",
@@ -66,7 +66,8 @@ const RULES = [
     rule: "no feature halts a client, or changes its grant",
     pattern: /(remuda|client)\??\.(halt|shareAccess|suspend|resume)\(|session\.(grant|facts) = /,
     example: "await this.remuda.halt(error);",
-    allowed: /^(access\/(start|renewal)|admin\/owner\/owner|cbqs\/(remuda|deletion)|runtime\/page-life)\.ts/,
+    allowed:
+      /^(access\/(start\/start|membership\/renewal)|admin\/owner\/owner|cbqs\/(page\/remuda|page\/deletion)|runtime\/page-life)\.ts/,
   },
   {
     rule: "only the modules of coverage make a proof mark, or call content proven",
@@ -86,7 +87,7 @@ const RULES = [
     pattern: /[gG]rant\??\.(slice|subarray|indexOf|buffer)\b/,
     example: "answer.grant.slice(82, 226)",
     // These read the page's own grant without a worker, and judge nothing.
-    allowed: /^(access\/own-grant|cbqs\/access)\.ts/,
+    allowed: /^(access\/own-grant|cbqs\/page\/access)\.ts/,
   },
   {
     rule: "no part of a document assigns a field of another",
@@ -107,6 +108,19 @@ const RULES = [
     rule: "no regular expression matches an error code: use the remedy, or `hasCode`",
     pattern: /\.test\([^;{]*?\bcode\b[^;{(]*\)|\bcode\??\.match\(/,
     example: "/no-key/.test(RemudaError.from(thrown).code)",
+  },
+  {
+    rule: "a page imports only types from the client's worker",
+    pattern: /^(import|export) (?!type )[^;]*"[./]+(cbqs\/)?worker\//m,
+    example: 'import { StreamService } from "../worker/service.js";',
+    // These start the worker.
+    allowed: /^(worker|client\/node-thread)\.ts/,
+  },
+  {
+    rule: "the client's worker imports only types from its page",
+    pattern: /^(import|export) (?!type )[^;]*"[./]+(page|messages)\//m,
+    example: 'import { Remuda } from "../page/remuda.js";',
+    allowed: /^(?!cbqs\/)|^cbqs\/(page|messages)\//,
   },
   {
     rule: "no call of a page downloads a script",

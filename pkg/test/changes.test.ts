@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
-import { parseChange } from "../dist/cbqs/change.js";
-import { Changes, tryParse } from "../dist/cbqs/conversation/changes.js";
+import { parseChange } from "../dist/cbqs/messages/change.js";
+import { Changes, tryParse } from "../dist/cbqs/messages/conversation/changes.js";
 
 const { cases } = JSON.parse(readFileSync(new URL("vectors/changes.json", import.meta.url), "utf8"));
 const DEFAULTS = { isOwner: false, state: "confirmed", editedAt: null, reactions: [], message: null, outbox: null };

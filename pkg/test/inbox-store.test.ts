@@ -2,7 +2,7 @@ import { expect, test, vi } from "vitest";
 import { InboxStore } from "../src/inbox/inbox-store.js";
 import { UserStore } from "../src/keys/user-store.js";
 
-vi.mock("../src/cbqs/access.js", () => ({ rightsOf: () => ({ lanes: "all" }) }));
+vi.mock("../src/cbqs/page/access.js", () => ({ rightsOf: () => ({ lanes: "all" }) }));
 
 const cursor = (step: number) => `${step.toString(16).padStart(32, "0")}.0`;
 const news = (step: number, lane: string) => ({

@@ -1,8 +1,8 @@
 /** `return()` ends a `next` that waits for a worker which never answers. */
 import { expect, test } from "vitest";
-import { GroupIterator } from "../src/cbqs/group.js";
-import { LiveIterator } from "../src/cbqs/live.js";
-import type { TailIterator } from "../src/cbqs/tail.js";
+import { GroupIterator } from "../src/cbqs/page/group.js";
+import { LiveIterator } from "../src/cbqs/page/live.js";
+import type { TailIterator } from "../src/cbqs/page/tail.js";
 import { ItemIterator } from "../src/runtime/items.js";
 import { PushIterator } from "../src/runtime/pushed.js";
 import { ReadableGenerator } from "../src/runtime/readable.js";

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { KeyWait } from "../src/cbqs/key-wait.js";
+import { KeyWait } from "../src/cbqs/worker/key-wait.js";
 
 beforeEach(() => vi.useFakeTimers());
 afterEach(() => vi.useRealTimers());

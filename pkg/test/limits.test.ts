@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { defaultConfig } from "../src/admin/base/config.js";
 import { Certificates } from "../src/admin/owner/authors.js";
-import { snapshotMethods } from "../src/cbqs/store/methods.js";
+import { snapshotMethods } from "../src/cbqs/worker/store-methods.js";
 import { CachedFile } from "../src/files/cache.js";
 import { UserStore } from "../src/keys/user-store.js";
 import { HEADER_BYTES, LENGTH_BYTES } from "../src/pack/format.js";

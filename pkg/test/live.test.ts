@@ -1,9 +1,9 @@
 import { describe, expect, test } from "vitest";
 import type { ItemSource } from "../src/runtime/items.js";
-import { LiveIterator, MOST_PAINTED, Paint } from "../src/cbqs/live.js";
-import type { LiveItem } from "../src/cbqs/live.js";
+import { LiveIterator, MOST_PAINTED, Paint } from "../src/cbqs/page/live.js";
+import type { LiveItem } from "../src/cbqs/page/live.js";
 import type { PushListener } from "../src/runtime/pushed.js";
-import { TailIterator } from "../src/cbqs/tail.js";
+import { TailIterator } from "../src/cbqs/page/tail.js";
 import type { Boundary, Item, PaintedRecord, TransitionItem } from "../src/cbqs/types.js";
 import { settle } from "./stepped-clock.js";
 

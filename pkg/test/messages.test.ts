@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { decodeItem } from "../dist/cbqs/message.js";
-import { openMessages } from "../dist/cbqs/messages.js";
+import { decodeItem } from "../dist/cbqs/messages/message.js";
+import { openMessages } from "../dist/cbqs/messages/messages.js";
 import type { Message } from "../dist/node.js";
 
 async function take<T>(messages: AsyncIterable<Message<T>>, count: number): Promise<Message<T>[]> {

@@ -40,7 +40,7 @@ test("the entry points of Node share one instance of each module", () => {
   const ofNode = Object.keys(exports).filter((name) => !/^\.\/(slim|inline|worker|testing)/.test(name));
   const entries = ofNode.flatMap((name) => (exports[name].node ?? exports[name]).default ?? []);
   const modules = loadedFiles(entries, ANY_IMPORT).flatMap(modulesOf);
-  expect(modules).toContain(resolve(ROOT, "dist/access/start.js"));
+  expect(modules).toContain(resolve(ROOT, "dist/access/start/start.js"));
   expect(modules.filter((module, index) => modules.indexOf(module) !== index)).toEqual([]);
 });
 

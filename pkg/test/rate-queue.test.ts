@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { RateQueue } from "../src/cbqs/rate-queue.js";
+import { RateQueue } from "../src/cbqs/page/rate-queue.js";
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());

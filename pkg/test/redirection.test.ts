@@ -1,7 +1,7 @@
 import { randomBytes } from "node:crypto";
 import { expect, test } from "vitest";
 import * as wasm from "../generated/admin/remuda_admin.js";
-import { derivedNonce, laneId } from "../src/access/lineage.js";
+import { derivedNonce, laneId } from "../src/access/succession/lineage.js";
 import { keccak256 } from "../src/common/keccak.js";
 import { readWasm } from "../src/node/files.js";
 

@@ -1,6 +1,6 @@
 /** The planner of `remuda stream restore`, on states in memory. */
 import { expect, test } from "vitest";
-import { laneId } from "../src/access/lineage.js";
+import { laneId } from "../src/access/succession/lineage.js";
 import { planRestore, type RestoreFacts } from "../src/admin/restore/plan.js";
 import type { Entries } from "../src/admin/restore/tenant-record.js";
 import { loadDecisions, undelete } from "../src/admin/state/decisions.js";

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { knowsUser, planStart, type Reply, type StoredAccess } from "../src/access/start-plan.js";
+import { knowsUser, planStart, type Reply, type StoredAccess } from "../src/access/start/start-plan.js";
 
 const REPLIES: Reply[] = ["slow", "outage", "refusal", "hidden-redirect", "not-asked"];
 const ASK = "endpoint";

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { TailIterator, WAITING_RECORDS } from "../src/cbqs/tail.js";
+import { TailIterator, WAITING_RECORDS } from "../src/cbqs/page/tail.js";
 import type { PushListener, PushSource } from "../src/runtime/pushed.js";
 import type { PaintedRecord } from "../src/cbqs/types.js";
 import { RemudaError } from "../src/common/error.js";

@@ -14,7 +14,7 @@ test("a large update goes in parts, whatever comes between and twice", () => {
 });
 
 async function bundleOwnCode() {
-  const isOwn = (id: string) => /\/yjs(\.ts|\/)|cbqs\/store\/|authors\/|presence\/(awareness|departures)|documents\/(?!database|rescued|encrypt-now|table)/.test(id);
+  const isOwn = (id: string) => /\/yjs(\.ts|\/)|cbqs\/(page\/)?store\/|authors\/|presence\/(awareness|departures)|documents\/(?!database|rescued|encrypt-now|table)/.test(id);
   const external = (id: string, importer: string | undefined) => importer !== undefined && !isOwn(id) && !id.startsWith("./");
   const bundle = await rolldown({ input: fileURLToPath(new URL("../src/yjs.ts", import.meta.url)), external, logLevel: "silent" });
   return (await bundle.generate({ format: "esm", minify: true, codeSplitting: false })).output[0];

@@ -6,7 +6,7 @@
 //!
 //! A driver gives the machine one [`Input`] at a time, and performs the outputs in their order.
 //! If one of an answer's outputs fails, the driver drops the rest, and gives [`Input::Failed`] for the same request.
-//! The drivers are `access/renewal.rs`, and `pkg/src/cbqs/membership.ts` with `pkg/src/access/renewal.ts`.
+//! The drivers are `access/renewal.rs`, and `pkg/src/cbqs/page/membership.ts` with `pkg/src/access/membership/renewal.ts`.
 
 pub mod evidence;
 mod input;

@@ -187,7 +187,7 @@ fn the_package_refuses_the_same_verdicts() {
     let all = [User("alice".into()), Owner, Relayed, Unsigned, Forged, Repeated, Removed, UnknownKey];
     let refused: Vec<_> = all.iter().filter(|it| it.is_refused()).map(Authorship::name).collect();
     let list = format!("REFUSED_AUTHORSHIPS: unknown[] = {refused:?};");
-    assert!(include_str!("../../../pkg/src/cbqs/message.ts").contains(&list), "message.ts needs {list}");
+    assert!(include_str!("../../../pkg/src/cbqs/messages/message.ts").contains(&list), "message.ts needs {list}");
 }
 
 #[test]

@@ -23,7 +23,7 @@ const PAGES: Files = &[".npmrc", "package*.json", "pkg", "www", ":!pkg/test", ":
 const MANUAL: Files = &["README.md", "pkg/*.md", "www/*.md", "docs", "spec"];
 const RUST_TESTS: Files = &["crate", "fuzz", "spec", "vectors", "www/public", "pkg/test/*.json"];
 /// Rust tests compare these files with their own lists.
-const MIRRORS: Files = &["pkg/src/common/codes.ts", "pkg/src/testing/lies.ts", "pkg/src/cbqs/message.ts"];
+const MIRRORS: Files = &["pkg/src/common/codes.ts", "pkg/src/testing/lies.ts", "pkg/src/cbqs/messages/message.ts"];
 const PACKAGE_SUPPORT: Files = &["pkg/test", ":!pkg/test/*.test.*"];
 const BROWSER_SUPPORT: Files = &["tests-wasm/support", "tests-wasm/e2e", ":!tests-wasm/e2e/tests"];
 

@@ -5,7 +5,7 @@ import { transferKey } from "../keys/member-vault.js";
 import type { Table, UserStore } from "../keys/user-store.js";
 import type { Wrapped } from "../keys/wrapping.js";
 import { unwrap, wrap } from "../keys/wrapping.js";
-import { HeldPages } from "./held-pages.js";
+import { HeldPages } from "./membership/held-pages.js";
 import type { AccessAnswer, FormerAnswer, SignIn } from "./types.js";
 
 /** `previous` is the last answer that named another stream. Release 0.4.0 stored changes of unknown authors as `disputed`. */

@@ -2,8 +2,9 @@
  * The rules for the first access request, which is answered before any WebAssembly has loaded.
  * They are a copy of `remuda::access::rules` and `remuda::membership::evidence`. `vectors/access.json` holds both to one table.
  */
-import { hasLostRights } from "../cbqs/access.js";
+
 import type { AccessReply, Admission, ReplyVerdict } from "../cbqs/access-rules.js";
+import { hasLostRights } from "../cbqs/page/access.js";
 import { hexToBytes } from "../common/hex.js";
 import { generationOf } from "./own-grant.js";
 import type { AccessAnswer } from "./types.js";

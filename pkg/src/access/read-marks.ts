@@ -1,5 +1,5 @@
 /** The request and the answer that `fetchUnread` and `StreamSet.unreadHandler` share. */
-import { markPosition, POSITION } from "../cbqs/position.js";
+import { markPosition, POSITION } from "../cbqs/messages/position.js";
 import { invalid, isName, toId } from "../common/arguments.js";
 
 /** The marks of one request. */

@@ -1,7 +1,7 @@
 /** Who judges the replies of an access endpoint: the worker, or the page before it has one. */
 import type { AccessReply, Admission, ReplyVerdict } from "../cbqs/access-rules.js";
-import type { Port } from "../cbqs/port.js";
-import type { Remuda } from "../cbqs/remuda.js";
+import type { Port } from "../cbqs/page/port.js";
+import type { Remuda } from "../cbqs/page/remuda.js";
 import { RemudaError } from "../common/error.js";
 import { admit, classify, continuesSignIn } from "./first-rules.js";
 import type { AccessAnswer } from "./types.js";

@@ -1,5 +1,5 @@
 /** Signs a client's payloads, in the order of the calls. */
-import type { Remuda } from "../cbqs/remuda.js";
+import type { Remuda } from "../cbqs/page/remuda.js";
 import type { AppendRecord } from "../cbqs/types.js";
 import { isName, toId } from "../common/arguments.js";
 import { concatenate } from "../common/concatenate.js";

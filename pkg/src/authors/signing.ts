@@ -2,10 +2,10 @@
 
 import type { CertificateSource } from "../cbqs/author-types.js";
 import type { ClientEvent } from "../cbqs/events.js";
-import type { StreamMethods } from "../cbqs/methods.js";
-import type { LayerPort, Port } from "../cbqs/port.js";
-import type { Remuda } from "../cbqs/remuda.js";
+import type { LayerPort, Port } from "../cbqs/page/port.js";
+import type { Remuda } from "../cbqs/page/remuda.js";
 import type { AppendRecord, OutboxEntry } from "../cbqs/types.js";
+import type { StreamMethods } from "../cbqs/worker/methods.js";
 import type { Layer, Link, Supervisor } from "../runtime/supervisor.js";
 import { decodeEnvelope } from "./format.js";
 import { type Identity, Signer } from "./signer.js";

@@ -1,6 +1,6 @@
 /** The items of an erasure (`spec/ERASURE.md`). */
 import type { Abortable } from "../common/abort.js";
-import type { Remuda } from "./remuda.js";
+import type { Remuda } from "./page/remuda.js";
 import type { Place } from "./snapshots.js";
 
 /** A record's place, and the digest of the checkpoint or the receipt that proves it. */

@@ -1,10 +1,8 @@
 /** What a stream's worker tells its page and the workers of other tabs. */
 import type { Wrapped } from "../keys/wrapping.js";
 import type { RecordSigner } from "./author-types.js";
-import type { Wanted } from "./demand.js";
 import type { DeliveryEvent, DeliveryStateEvent, GroupEvent, UndecryptableEvent } from "./group-types.js";
 import type { AnySpec } from "./options.js";
-import type { StatusMessage } from "./shared-status.js";
 import type { FloorEvent, FollowedEvent } from "./store/types.js";
 import type {
   AppendEvent,
@@ -20,6 +18,8 @@ import type {
   Status,
   TransitionEvent,
 } from "./types.js";
+import type { Wanted } from "./worker/demand.js";
+import type { StatusMessage } from "./worker/shared-status.js";
 
 /** New rows are durable. */
 export interface CommittedEvent {

@@ -1,5 +1,5 @@
 /** Held entries of the outbox, as the worker lists and changes them. `crate/position/src/outbox/hold.rs` has the rules. */
-import type { Hold } from "./session.js";
+import type { Hold } from "./page/session.js";
 import type { AppendEvent, DataKey, OutboxEntry } from "./types.js";
 
 export interface EntryHold {

@@ -1,14 +1,14 @@
 /** What an application sees of a stream. Every u64 is a `bigint`, every id 64 lower-case hex digits, every time in milliseconds. */
 import type { ErasedItem, ErasureOrderItem } from "./erasure-types.js";
-import type { Changes, Hold } from "./session.js";
+import type { Changes, Hold } from "./page/session.js";
 import type { AuthorCertificate, AuthorFields } from "./author-types.js";
 import type { Profile, StoragePath } from "../common/profile.js";
 import type { Sessions } from "../runtime/sign-out/sessions.js";
 import type { MemberKey } from "../keys/agreement.js";
 
-import type { ChainReader } from "./chain-reader.js";
+import type { ChainReader } from "./page/chain-reader.js";
 import type { Place } from "./snapshots.js";
-import type { VoidHandler } from "./void.js";
+import type { VoidHandler } from "./page/void.js";
 import type { Failure, Remedy } from "../common/failure.js";
 import type { Role } from "../runtime/service.js";
 

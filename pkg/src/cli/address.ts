@@ -1,6 +1,6 @@
 /// <reference types="node" />
 /** The address that a command connects to, and its place in connection errors. */
-import type { Remuda } from "../cbqs/remuda.js";
+import type { Remuda } from "../cbqs/page/remuda.js";
 import { variable } from "../node/defaults.js";
 
 const UNREACHABLE = ["admin/unreachable", "client/access-unreachable", "verify/key-unresolved"];

@@ -1,5 +1,5 @@
 /** What the entries of the client have in common; they differ in what they bring along. */
-import { connectThrough } from "../access/connect.js";
+import { connectThrough } from "../access/start/connect.js";
 import type { AccessOptions, FirstRead } from "../access/types.js";
 import type { Abortable } from "../common/abort.js";
 import { abortable } from "../common/abort.js";
@@ -15,14 +15,14 @@ import { invalid, toId } from "../common/arguments.js";
 import { sharedWorker } from "../runtime/shared-worker.js";
 import { requireBrowser } from "../runtime/supervisor.js";
 import { page } from "../documents/database.js";
-import { type CallOnRows, callInWorker, countUnsent, signOut } from "../access/sign-out.js";
-import { StartGuard } from "../access/start-guard.js";
+import { type CallOnRows, callInWorker, countUnsent, signOut } from "../access/membership/sign-out.js";
+import { StartGuard } from "../access/start/start-guard.js";
 import type { UnsentCounts } from "../unsent/index.js";
-import type { RemovalMethods } from "../cbqs/removal.js";
-import { setPageUser } from "../access/page-user.js";
+import type { RemovalMethods } from "../cbqs/worker/removal.js";
+import { setPageUser } from "../access/membership/page-user.js";
 import { isDurable } from "../keys/user-store.js";
-import { Membership } from "../cbqs/membership.js";
-import { Remuda } from "../cbqs/remuda.js";
+import { Membership } from "../cbqs/page/membership.js";
+import { Remuda } from "../cbqs/page/remuda.js";
 import type { ConnectOptions } from "../cbqs/types.js";
 import { SharedModule } from "../common/shared-module.js";
 import type { WasmSource } from "../common/wasm.js";

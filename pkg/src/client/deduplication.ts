@@ -4,8 +4,8 @@
  */
 import type { Sent, SentMethods } from "../access/types.js";
 import type { Enqueued } from "../cbqs/events.js";
-import type { StreamService } from "../cbqs/service.js";
 import type { AppendEvent, AppendRecord, OutboxEntry } from "../cbqs/types.js";
+import type { StreamService } from "../cbqs/worker/service.js";
 import { toId } from "../common/arguments.js";
 import type { ServiceContext } from "../runtime/service.js";
 import type { Link } from "../runtime/supervisor.js";

@@ -3,14 +3,14 @@
  * A request for a message is stored first. It is deleted once this device has applied the erasure, or the endpoint has refused it.
  */
 
-import { appendedLanes, successorLane } from "../access/former-stream.js";
+import { appendedLanes, successorLane } from "../access/succession/former-stream.js";
 import type { AccessAnswer } from "../access/types.js";
-import { rightsOf } from "../cbqs/access.js";
-import { parseChange } from "../cbqs/change.js";
 import type { EraseAnswer, EraseRequest, Erasure, ListedOrder } from "../cbqs/erasure-types.js";
-import { type Parse, parseData } from "../cbqs/message.js";
-import { POSITION } from "../cbqs/position.js";
-import type { Remuda } from "../cbqs/remuda.js";
+import { parseChange } from "../cbqs/messages/change.js";
+import { type Parse, parseData } from "../cbqs/messages/message.js";
+import { POSITION } from "../cbqs/messages/position.js";
+import { rightsOf } from "../cbqs/page/access.js";
+import type { Remuda } from "../cbqs/page/remuda.js";
 import type { OutboxEntry } from "../cbqs/types.js";
 import { type Abortable, abortable } from "../common/abort.js";
 import { invalid, isName, toId } from "../common/arguments.js";

@@ -1,8 +1,8 @@
 /** Notices that the owner has erased something. The code that deletes it loads after the client has opened. */
-import type { ForgetTenant } from "../access/start.js";
+import type { ForgetTenant } from "../access/start/start.js";
 import type { VerifiedOrder } from "../cbqs/erasure-types.js";
 import type { OrderReading } from "../cbqs/membership-types.js";
-import type { Remuda } from "../cbqs/remuda.js";
+import type { Remuda } from "../cbqs/page/remuda.js";
 import type { FollowedEvent } from "../cbqs/store/types.js";
 import { RemudaError } from "../common/error.js";
 import { notLoaded } from "../common/late-module.js";

@@ -1,6 +1,6 @@
 /** Deletes the documents, unsent appends and files that verified orders name. The worker erases stored records itself. */
 import type { VerifiedOrder } from "../cbqs/erasure-types.js";
-import type { Remuda } from "../cbqs/remuda.js";
+import type { Remuda } from "../cbqs/page/remuda.js";
 import { toHex } from "../common/arguments.js";
 import { Backoff } from "../common/backoff.js";
 import { limited } from "../common/scheduling.js";

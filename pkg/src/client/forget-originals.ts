@@ -1,11 +1,11 @@
 /** Erases the originals of erased messages, which a device keeps of the streams that this one has replaced. */
-import { originalIn, placeIn } from "../access/origin.js";
-import { unpackPlaces } from "../access/packed-places.js";
+import { originalIn, placeIn } from "../access/succession/origin.js";
+import { unpackPlaces } from "../access/succession/packed-places.js";
+import { fromUncopied } from "../access/succession/uncopied.js";
 import type { Redirection } from "../access/types.js";
-import { fromUncopied } from "../access/uncopied.js";
 import type { ListedOrder } from "../cbqs/erasure-types.js";
-import type { Port } from "../cbqs/port.js";
-import type { Remuda } from "../cbqs/remuda.js";
+import type { Port } from "../cbqs/page/port.js";
+import type { Remuda } from "../cbqs/page/remuda.js";
 import { bytesToHex, hexToBytes } from "../common/hex.js";
 
 export async function forgetOriginals({ session }: Remuda, orders: ListedOrder[]): Promise<void> {

@@ -1,10 +1,10 @@
 /** Deletes what one user's device stores of a tenant that the owner has deleted. Other tenants stay. */
 import { type AccessCache, oldestFirst } from "../access/cache.js";
 import { refusedUser } from "../access/endpoint.js";
-import type { Opener } from "../access/opener.js";
+import type { Opener } from "../access/start/opener.js";
 import type { AccessAnswer } from "../access/types.js";
-import type { Port } from "../cbqs/port.js";
-import type { Remuda } from "../cbqs/remuda.js";
+import type { Port } from "../cbqs/page/port.js";
+import type { Remuda } from "../cbqs/page/remuda.js";
 import { RemudaError } from "../common/error.js";
 import { removeDocuments } from "../documents/forget.js";
 import { RowStore } from "../documents/row-store.js";

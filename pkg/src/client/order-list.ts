@@ -1,8 +1,8 @@
 /** Fetches and applies the provider's list of erasure orders, as `remuda::membership::order_list` says. */
 import type { OrderCursor, OrderPage, OrderReading } from "../cbqs/membership-types.js";
-import type { Port } from "../cbqs/port.js";
-import type { Remuda } from "../cbqs/remuda.js";
-import { post } from "../cbqs/store/page-request.js";
+import type { Port } from "../cbqs/page/port.js";
+import type { Remuda } from "../cbqs/page/remuda.js";
+import { post } from "../cbqs/page/store/page-request.js";
 import { Backoff } from "../common/backoff.js";
 import { RemudaError } from "../common/error.js";
 import { hexToBytes } from "../common/hex.js";

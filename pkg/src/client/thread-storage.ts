@@ -2,7 +2,7 @@
 /** What the clients in a folder's thread share. The application's thread holds the folder's lock for them. */
 
 import type { WorkerOptions } from "../cbqs/options.js";
-import type { StreamService } from "../cbqs/service.js";
+import type { StreamService } from "../cbqs/worker/service.js";
 import { UserStore } from "../keys/user-store.js";
 import { installGlobally, SqliteFactory } from "../node/storage/factory.js";
 import { ThreadLocks } from "../node/storage/locks.js";

@@ -2,7 +2,7 @@
  * The answer of the route `open`: the stream's heads, and a snapshot and a page of batches for each document.
  * It only saves requests. Each part is verified like the answer of its own route.
  */
-import type { Remuda } from "../cbqs/remuda.js";
+import type { Remuda } from "../cbqs/page/remuda.js";
 import { request } from "../cbqs/store/http.js";
 import type { Checkpoint, HeadsQuery, PlaceKey } from "../cbqs/store/types.js";
 

@@ -1,5 +1,5 @@
 /** Tells the open documents of a user's tabs that the owner has deleted some, by a verified order. */
-import type { Remuda } from "../cbqs/remuda.js";
+import type { Remuda } from "../cbqs/page/remuda.js";
 
 const ERASED = "lanes-erased";
 

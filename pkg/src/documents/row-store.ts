@@ -1,7 +1,7 @@
 /** Where the rows of one owner are stored, and how they are encrypted there. */
 
-import type { Remuda } from "../cbqs/remuda.js";
-import { type Hold, whileHeld } from "../cbqs/session.js";
+import type { Remuda } from "../cbqs/page/remuda.js";
+import { type Hold, whileHeld } from "../cbqs/page/session.js";
 import type { Checkpoint, Claimed, PlaceKey } from "../cbqs/store/types.js";
 import { RemudaError } from "../common/error.js";
 import { deviceTransferKey } from "../keys/member-vault.js";

@@ -1,5 +1,5 @@
 /** Reading a file. Each chunk is verified against the reference before any of its bytes is returned. */
-import type { Remuda } from "../cbqs/remuda.js";
+import type { Remuda } from "../cbqs/page/remuda.js";
 import { BATCH_CHUNKS } from "./batches.js";
 import { openChunks } from "./chunk-source.js";
 import { ChunkCipher, chunkIndexes, type FileReference, toReference } from "./format.js";

@@ -1,5 +1,5 @@
 /** Deletes the cached copies of files that the owner has erased. */
-import type { Remuda } from "../cbqs/remuda.js";
+import type { Remuda } from "../cbqs/page/remuda.js";
 import { rowsOf } from "../unsent/files.js";
 import { cachedFiles, type Entry, remove } from "./cache.js";
 import { hasCode } from "./error.js";

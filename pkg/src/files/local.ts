@@ -1,6 +1,6 @@
 /** Where a client stores cached files, queued files and unfinished uploads: beside the user's documents, which `signOut` deletes. */
 
-import type { Remuda } from "../cbqs/remuda.js";
+import type { Remuda } from "../cbqs/page/remuda.js";
 import { describe } from "../common/common-error.js";
 import type { RowStore } from "../documents/row-store.js";
 import { rowsOf } from "../unsent/files.js";

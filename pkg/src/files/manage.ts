@@ -1,5 +1,5 @@
 /** Listing and deleting files. Neither needs a file's key. */
-import type { Remuda } from "../cbqs/remuda.js";
+import type { Remuda } from "../cbqs/page/remuda.js";
 import { toHex, toOptions } from "../common/arguments.js";
 import { removeFile } from "../unsent/files.js";
 import { uncache } from "./cache.js";

@@ -1,6 +1,6 @@
 /** Writes and reads a user's queued files. `unsent/files.ts` describes their rows. */
-import type { Remuda } from "../cbqs/remuda.js";
-import { whileHeld } from "../cbqs/session.js";
+import type { Remuda } from "../cbqs/page/remuda.js";
+import { whileHeld } from "../cbqs/page/session.js";
 import { type Row, type RowStore, rowId } from "../documents/row-store.js";
 import type { Change, RowKey } from "../documents/table.js";
 import type { Locks } from "../runtime/locks.js";

@@ -1,6 +1,6 @@
 /** Files that are stored on the device first, and uploaded while the client is connected. */
 
-import type { Remuda } from "../cbqs/remuda.js";
+import type { Remuda } from "../cbqs/page/remuda.js";
 import { type Abortable, abortable } from "../common/abort.js";
 import { invalid, toHex, toOptions } from "../common/arguments.js";
 import { onOnline } from "../common/backoff.js";

@@ -1,6 +1,6 @@
 /** The requests of one call to the provider's file store. They are repeated during an outage, and end together. */
-import type { Remuda } from "../cbqs/remuda.js";
-import { post } from "../cbqs/store/page-request.js";
+import type { Remuda } from "../cbqs/page/remuda.js";
+import { post } from "../cbqs/page/store/page-request.js";
 import { abortable } from "../common/abort.js";
 import { invalid, toOptions } from "../common/arguments.js";
 import { Backoff, pauseUntilOnline } from "../common/backoff.js";

@@ -2,7 +2,7 @@
  * Lets one tab at a time upload a queued file. A frozen tab never releases its lock, so the others ask whether it still runs.
  * A second upload of one file only wastes bytes.
  */
-import type { Remuda } from "../cbqs/remuda.js";
+import type { Remuda } from "../cbqs/page/remuda.js";
 import { lockName } from "../runtime/locks.js";
 import type { QueueStore } from "./queue-store.js";
 

@@ -1,7 +1,7 @@
 /** Uploading a file. */
 
-import type { Port } from "../cbqs/port.js";
-import type { Remuda } from "../cbqs/remuda.js";
+import type { Port } from "../cbqs/page/port.js";
+import type { Remuda } from "../cbqs/page/remuda.js";
 import { isName, toHex } from "../common/arguments.js";
 import { Backoff } from "../common/backoff.js";
 import { RemudaError } from "../common/error.js";

@@ -2,7 +2,7 @@
 import init, { Opened } from "../../generated/reader/remuda_reader.js";
 import type { FreshAccess } from "../access/types.js";
 import type { AuthorsAnswer } from "../cbqs/author-types.js";
-import type { Remuda } from "../cbqs/remuda.js";
+import type { Remuda } from "../cbqs/page/remuda.js";
 import { decompress } from "../cbqs/store/compression.js";
 import { bytesToHex } from "../common/hex.js";
 import { compile } from "../common/wasm.js";

@@ -1,8 +1,8 @@
 /** The inbox's rows on this device. Each stored state is current as of the stored cursor. No row has any content. */
 
-import { rightsOf } from "../cbqs/access.js";
-import type { LaneState, News } from "../cbqs/conversation/lane-poll.js";
-import type { Session } from "../cbqs/session.js";
+import type { LaneState, News } from "../cbqs/messages/conversation/lane-poll.js";
+import { rightsOf } from "../cbqs/page/access.js";
+import type { Session } from "../cbqs/page/session.js";
 import { earlier } from "../common/place.js";
 import type { Table } from "../keys/user-store.js";
 

@@ -1,7 +1,7 @@
 /** The last message and the unread count of many lanes. */
 
-import type { Parse } from "../cbqs/message.js";
-import type { Remuda } from "../cbqs/remuda.js";
+import type { Parse } from "../cbqs/messages/message.js";
+import type { Remuda } from "../cbqs/page/remuda.js";
 import { type Abortable, abortable } from "../common/abort.js";
 import { invalid, toOptions } from "../common/arguments.js";
 import { InboxLanes, type InboxRow } from "./lanes.js";

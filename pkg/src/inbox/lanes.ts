@@ -8,7 +8,7 @@
  * A lane has a subscription only while its preview is outdated.
  */
 
-import { noMessage } from "../cbqs/conversation/errors.js";
+import { noMessage } from "../cbqs/messages/conversation/errors.js";
 import {
   type Asker,
   LanePoll,
@@ -16,13 +16,13 @@ import {
   MAX_LANES,
   type News,
   type Question,
-} from "../cbqs/conversation/lane-poll.js";
-import type { Parse } from "../cbqs/message.js";
-import { placeOf } from "../cbqs/placed.js";
-import { markPosition, placeOfPosition } from "../cbqs/position.js";
-import type { Remuda } from "../cbqs/remuda.js";
-import { renew } from "../cbqs/store/page-request.js";
-import type { ListedMessage } from "../cbqs/unsent.js";
+} from "../cbqs/messages/conversation/lane-poll.js";
+import type { Parse } from "../cbqs/messages/message.js";
+import { placeOf } from "../cbqs/messages/placed.js";
+import { markPosition, placeOfPosition } from "../cbqs/messages/position.js";
+import type { ListedMessage } from "../cbqs/messages/unsent.js";
+import type { Remuda } from "../cbqs/page/remuda.js";
+import { renew } from "../cbqs/page/store/page-request.js";
 import { Backoff } from "../common/backoff.js";
 import { RemudaError } from "../common/error.js";
 import { hasCode, unlessOffline } from "../common/failure.js";

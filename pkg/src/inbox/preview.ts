@@ -1,14 +1,14 @@
 /** The last message of a lane, with its edits and reactions. It is read from the items that the lane's lists share. */
 
-import { LATEST_CHANGES, parseChange } from "../cbqs/change.js";
-import { Changes } from "../cbqs/conversation/changes.js";
-import type { LaneState } from "../cbqs/conversation/lane-poll.js";
-import { decodeItem, isHidden, isUnchecked, type Message, type Parse } from "../cbqs/message.js";
-import { isPlaced, placeAfter, placeOf } from "../cbqs/placed.js";
-import type { Remuda } from "../cbqs/remuda.js";
-import type { Subscription } from "../cbqs/subscription.js";
+import { LATEST_CHANGES, parseChange } from "../cbqs/messages/change.js";
+import { Changes } from "../cbqs/messages/conversation/changes.js";
+import type { LaneState } from "../cbqs/messages/conversation/lane-poll.js";
+import { decodeItem, isHidden, isUnchecked, type Message, type Parse } from "../cbqs/messages/message.js";
+import { isPlaced, placeAfter, placeOf } from "../cbqs/messages/placed.js";
+import { type ListedMessage, toListed } from "../cbqs/messages/unsent.js";
+import type { Remuda } from "../cbqs/page/remuda.js";
+import type { Subscription } from "../cbqs/page/subscription.js";
 import type { Item } from "../cbqs/types.js";
-import { type ListedMessage, toListed } from "../cbqs/unsent.js";
 import { companionOf } from "../common/companion.js";
 import type { PlaceKey } from "../common/place.js";
 

@@ -1,6 +1,6 @@
 /** Checks who wrote the records of a recording, with the certificates of a connected client. */
 import type { AuthorsAnswer, Authorship } from "../cbqs/author-types.js";
-import type { Remuda } from "../cbqs/remuda.js";
+import type { Remuda } from "../cbqs/page/remuda.js";
 import { CommonError } from "../common/common-error.js";
 import { consume } from "../verify/audit-core.js";
 import { invalid } from "../verify/bytes.js";

@@ -1,5 +1,5 @@
 /** The functions of `remuda/inspect` over a way to load its WebAssembly. */
-import type { Remuda } from "../cbqs/remuda.js";
+import type { Remuda } from "../cbqs/page/remuda.js";
 import type { Abortable } from "../common/abort.js";
 import { type AuditSource, consume } from "../verify/audit-core.js";
 import type { DecodeOptions } from "../verify/file-decoding.js";

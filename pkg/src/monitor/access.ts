@@ -1,6 +1,6 @@
 /** Opens a stream for reading, by the user's own grant or through an access endpoint. Nothing is stored. */
 
-import type { Remuda } from "../cbqs/remuda.js";
+import type { Remuda } from "../cbqs/page/remuda.js";
 import type { Signer, SubscriptionSpec } from "../cbqs/types.js";
 import type { ClientApi } from "../client/api.js";
 import { isUint8Array } from "../common/binary-types.js";

@@ -1,5 +1,5 @@
 /** The functions of `remuda/monitor`, over a way to connect and a way to load the verifier. */
-import type { Remuda } from "../cbqs/remuda.js";
+import type { Remuda } from "../cbqs/page/remuda.js";
 import type { Use } from "../common/lazy.js";
 import type { Verifier } from "../verify/audit-glue.js";
 import type { Connect } from "./access.js";

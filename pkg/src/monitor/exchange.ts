@@ -1,5 +1,5 @@
 /** Lets two clients find out whether their provider shows them one history. */
-import type { Remuda } from "../cbqs/remuda.js";
+import type { Remuda } from "../cbqs/page/remuda.js";
 import type { Abortable } from "../common/abort.js";
 import { RemudaError } from "../common/error.js";
 import { hexToBytes } from "../common/hex.js";

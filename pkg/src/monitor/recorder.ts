@@ -1,9 +1,9 @@
 /** Records one subscription of an in-memory client, from a chosen receipt on and in consecutive parts. */
 
+import { unpack } from "../cbqs/item-page.js";
 import type { AnySpec } from "../cbqs/options.js";
-import { unpack } from "../cbqs/page.js";
-import type { Port } from "../cbqs/port.js";
-import type { Remuda } from "../cbqs/remuda.js";
+import type { Port } from "../cbqs/page/port.js";
+import type { Remuda } from "../cbqs/page/remuda.js";
 import { type ExpectedGeneration, signDraft } from "../cbqs/snapshots.js";
 import type { Recording, SubscriptionStatus } from "../cbqs/types.js";
 import { bytesToHex, hexToBytes } from "../common/hex.js";

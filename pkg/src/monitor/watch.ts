@@ -1,7 +1,7 @@
 /** Verifies a stream continuously, and hands over what it received as audit files. */
 
 import type { AnySpec } from "../cbqs/options.js";
-import type { Port } from "../cbqs/port.js";
+import type { Port } from "../cbqs/page/port.js";
 import type { FailureEvent, Recording } from "../cbqs/types.js";
 import { RemudaError } from "../common/error.js";
 import { hasCode } from "../common/failure.js";

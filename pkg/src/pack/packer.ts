@@ -1,5 +1,5 @@
-import type { Remuda } from "../cbqs/remuda.js";
-import type { AppendTicket } from "../cbqs/ticket.js";
+import type { Remuda } from "../cbqs/page/remuda.js";
+import type { AppendTicket } from "../cbqs/page/ticket.js";
 import { type Abortable, abortable } from "../common/abort.js";
 import { invalid, toOptions, toPayload } from "../common/arguments.js";
 import { allowProxy } from "../common/proxy.js";

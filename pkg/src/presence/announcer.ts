@@ -1,6 +1,6 @@
 /** Sends one peer's state to the relay: the latest only, one request at a time, until the relay has it. */
 import type { SigningLayer } from "../authors/signing.js";
-import { permissionsOf } from "../cbqs/store/page-request.js";
+import { permissionsOf } from "../cbqs/page/store/page-request.js";
 import { RemudaError } from "../common/error.js";
 import { bytesToHex } from "../common/hex.js";
 import { encode } from "./codec.js";

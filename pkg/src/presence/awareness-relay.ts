@@ -1,6 +1,6 @@
 /** Shares an awareness through the provider's presence relay, on the open connection. */
-import type { Remuda } from "../cbqs/remuda.js";
-import { Link } from "../cbqs/store/link.js";
+import type { Remuda } from "../cbqs/page/remuda.js";
+import { Link } from "../cbqs/page/store/link.js";
 import { RemudaError } from "../common/error.js";
 import type { Entry, SharedAwareness } from "./awareness.js";
 import type { Peer, Presence } from "./presence.js";

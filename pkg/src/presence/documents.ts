@@ -1,5 +1,5 @@
 /** The presence of Yjs documents. */
-import type { Remuda } from "../cbqs/remuda.js";
+import type { Remuda } from "../cbqs/page/remuda.js";
 import { Poller } from "./poller.js";
 import { Presence } from "./presence.js";
 

@@ -1,7 +1,7 @@
 /** The keys of presence on an encrypted stream. Each derives from the data key of one generation. */
-import { pageKeys } from "../cbqs/page-keys.js";
-import type { Remuda } from "../cbqs/remuda.js";
-import { renew } from "../cbqs/store/page-request.js";
+import { pageKeys } from "../cbqs/page/page-keys.js";
+import type { Remuda } from "../cbqs/page/remuda.js";
+import { renew } from "../cbqs/page/store/page-request.js";
 import { RemudaError } from "../common/error.js";
 import { hexToBytes } from "../common/hex.js";
 

@@ -1,6 +1,6 @@
 /** One long poll for all the lanes that a client watches. It is also the heartbeat of the client's own states. */
-import type { Remuda } from "../cbqs/remuda.js";
-import { INTERVAL_MS, Link } from "../cbqs/store/link.js";
+import type { Remuda } from "../cbqs/page/remuda.js";
+import { INTERVAL_MS, Link } from "../cbqs/page/store/link.js";
 import { RemudaError } from "../common/error.js";
 import { jsonObject } from "../common/http.js";
 import { PresenceKeys } from "./keys.js";

@@ -1,5 +1,5 @@
-import type { Port } from "../cbqs/port.js";
-import type { Remuda } from "../cbqs/remuda.js";
+import type { Port } from "../cbqs/page/port.js";
+import type { Remuda } from "../cbqs/page/remuda.js";
 import { type Abortable, abortable } from "../common/abort.js";
 import { invalid, toHex, toOptions } from "../common/arguments.js";
 import { RemudaError } from "../common/error.js";

@@ -1,8 +1,8 @@
 /** Requests to the provider's presence relay, and their errors. `spec/PRESENCE.md` has the format. */
-import type { Remuda } from "../cbqs/remuda.js";
+import type { Remuda } from "../cbqs/page/remuda.js";
+import { Link } from "../cbqs/page/store/link.js";
+import { post, readChain } from "../cbqs/page/store/page-request.js";
 import type { Answer, RequestLimits } from "../cbqs/store/http.js";
-import { Link } from "../cbqs/store/link.js";
-import { post, readChain } from "../cbqs/store/page-request.js";
 import { backoffMs, pauseUntilOnline } from "../common/backoff.js";
 import { RemudaError } from "../common/error.js";
 

@@ -1,6 +1,6 @@
 import { useEffect, useState } from "react";
-import { openAccess, type Rights } from "../cbqs/access.js";
-import type { Remuda } from "../cbqs/remuda.js";
+import { openAccess, type Rights } from "../cbqs/page/access.js";
+import type { Remuda } from "../cbqs/page/remuda.js";
 
 /** The client's user and rights, which it follows through changes. Null until the client is open. */
 export function useAccess(remuda: Remuda | null): Rights | null {

@@ -4,7 +4,7 @@ import { Backoff } from "../common/backoff.js";
 import { RemudaError } from "../common/error.js";
 import { mayPass } from "../common/restart.js";
 import { Alarm } from "../common/scheduling.js";
-import type { Remuda } from "../cbqs/remuda.js";
+import type { Remuda } from "../cbqs/page/remuda.js";
 
 /** What a hook opened: nothing yet, the object, or why there is none. */
 export interface Opened<T> {

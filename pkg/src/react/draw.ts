@@ -2,7 +2,7 @@
  * One timer serves all lists of a client, so that React renders their changes together.
  * With a timer for each list, an effect's update can stay pending through 50 renders. React takes that for an endless loop.
  */
-import type { Remuda } from "../cbqs/remuda.js";
+import type { Remuda } from "../cbqs/page/remuda.js";
 
 const due = new WeakMap<Remuda, Set<() => void>>();
 

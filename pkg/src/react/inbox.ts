@@ -1,6 +1,6 @@
 import { useEffect, useMemo, useSyncExternalStore } from "react";
-import type { Parse } from "../cbqs/message.js";
-import type { Remuda } from "../cbqs/remuda.js";
+import type { Parse } from "../cbqs/messages/message.js";
+import type { Remuda } from "../cbqs/page/remuda.js";
 import { RemudaError } from "../common/error.js";
 import { checkLanes, type Inbox, type InboxRow } from "../inbox/inbox.js";
 import { InboxLanes } from "../inbox/lanes.js";

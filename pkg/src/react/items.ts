@@ -1,8 +1,8 @@
 import { useEffect, useMemo, useSyncExternalStore } from "react";
-import type { HistoryOptions } from "../cbqs/pager.js";
-import { afterOrder, isPlaced, placeOf } from "../cbqs/placed.js";
-import type { Remuda } from "../cbqs/remuda.js";
-import type { Subscription } from "../cbqs/subscription.js";
+import type { HistoryOptions } from "../cbqs/page/pager.js";
+import { afterOrder, isPlaced, placeOf } from "../cbqs/messages/placed.js";
+import type { Remuda } from "../cbqs/page/remuda.js";
+import type { Subscription } from "../cbqs/page/subscription.js";
 import type { Item, SubscriptionSpec } from "../cbqs/types.js";
 import { RemudaError } from "../common/error.js";
 import type { PlaceKey } from "../common/place.js";

@@ -1,5 +1,5 @@
 import { useEffect, useMemo, useSyncExternalStore } from "react";
-import type { Remuda } from "../cbqs/remuda.js";
+import type { Remuda } from "../cbqs/page/remuda.js";
 import { RemudaError } from "../common/error.js";
 import { toJson } from "../presence/codec.js";
 import { type Peer, type Presence, type PresenceOptions, presence } from "../presence/presence.js";

@@ -1,6 +1,6 @@
 import { useCallback, useEffect, useState, useSyncExternalStore } from "react";
 import { UNKNOWN } from "../cbqs/options.js";
-import type { Remuda } from "../cbqs/remuda.js";
+import type { Remuda } from "../cbqs/page/remuda.js";
 import type { OutboxEntry, Status } from "../cbqs/types.js";
 
 /** The state of connection, storage and subscriptions. Null stands for a connection that is not open yet. */

@@ -1,8 +1,8 @@
 /** Unsent appends are entries of the worker's outbox. `crate/position/src/outbox/hold.rs` has the rules of held ones. */
 
 import type { HeldEntry, ListedEntry } from "../cbqs/held.js";
-import type { Port } from "../cbqs/port.js";
-import type { Remuda } from "../cbqs/remuda.js";
+import type { Port } from "../cbqs/page/port.js";
+import type { Remuda } from "../cbqs/page/remuda.js";
 import { Backoff } from "../common/backoff.js";
 import { erasureRequestsOf } from "../keys/user-store.js";
 import type { StreamWork, WorkStore } from "./work.js";

@@ -3,10 +3,10 @@
  * The old rows are deleted only after the new ones are stored. Two tabs may both carry them, which does no harm.
  */
 
-import { rightsOf } from "../cbqs/access.js";
 import type { FormerStream } from "../cbqs/held.js";
-import type { Port } from "../cbqs/port.js";
-import type { Remuda } from "../cbqs/remuda.js";
+import { rightsOf } from "../cbqs/page/access.js";
+import type { Port } from "../cbqs/page/port.js";
+import type { Remuda } from "../cbqs/page/remuda.js";
 import { isName } from "../common/arguments.js";
 import { jsonObject } from "../common/http.js";
 import { unpack, updatesOf } from "../documents/content.js";

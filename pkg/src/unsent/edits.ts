@@ -5,7 +5,7 @@
  */
 
 import type { HeldAction } from "../cbqs/held.js";
-import type { Remuda } from "../cbqs/remuda.js";
+import type { Remuda } from "../cbqs/page/remuda.js";
 import { encode, UPDATE } from "../documents/message.js";
 import { laneOfRescued, type Rescued, rescued } from "../documents/rescued-edits.js";
 import {

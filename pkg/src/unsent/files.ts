@@ -3,7 +3,7 @@
  * The encrypted parts are rows beside it.
  */
 
-import type { Remuda } from "../cbqs/remuda.js";
+import type { Remuda } from "../cbqs/page/remuda.js";
 import { jsonObject } from "../common/http.js";
 import { type Row, RowStore } from "../documents/row-store.js";
 import { type Change, documentTableOf, type RowKey } from "../documents/table.js";

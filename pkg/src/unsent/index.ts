@@ -11,16 +11,16 @@
  *
  * | Event | Caller | Operation |
  * |---|---|---|
- * | The user asks what a sign-out would lose | `access/sign-out.ts` | `countOfUser` |
+ * | The user asks what a sign-out would lose | `access/membership/sign-out.ts` | `countOfUser` |
  * | A page does not know who is signed in | The writer of each kind | It stores the work under the page's name, where no sender looks. |
- * | Such a page gets its verdict | `access/settler.ts` | `listWork` and `countWork` for the question, then `settleWork` |
- * | The stream is replaced | `access/succession.ts` | `carry.ts`, which loads only then. Held edits and files move after their release. |
+ * | Such a page gets its verdict | `access/membership/settler.ts` | `listWork` and `countWork` for the question, then `settleWork` |
+ * | The stream is replaced | `access/succession/succession.ts` | `carry.ts`, which loads only then. Held edits and files move after their release. |
  * | The user discards a document's edits | `yjs/discard.ts` | `list` and `discard`, of edits and of their copy in the outbox |
  * | The owner deletes a document, file or tenant | `client/forget-*.ts` | `listWork` for the report, then `discardWork` |
  * | The user signs out | `runtime/sign-out/finish.ts` | It deletes all of the user's rows by their prefix, and needs no list. |
  */
 
-import type { Remuda } from "../cbqs/remuda.js";
+import type { Remuda } from "../cbqs/page/remuda.js";
 import { type AppendWork, appends } from "./appends.js";
 import { type EditWork, editedLanes, edits } from "./edits.js";
 import { type FileWork, files } from "./files.js";

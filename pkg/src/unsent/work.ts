@@ -1,7 +1,7 @@
 /** The one description of unsent work, and the operations that each kind of it supplies. */
 
 import type { FormerStream, HeldAction, HeldEntry, SearchResult } from "../cbqs/held.js";
-import type { Remuda } from "../cbqs/remuda.js";
+import type { Remuda } from "../cbqs/page/remuda.js";
 import type { Typists } from "../keys/document-rows.js";
 import type { UserStore } from "../keys/user-store.js";
 

@@ -1,6 +1,6 @@
 /** Reads a stream's record from a chain node. */
 
-import { type ChainReader, MAX_BROKER_STATE_BYTES } from "../cbqs/chain-reader.js";
+import { type ChainReader, MAX_BROKER_STATE_BYTES } from "../cbqs/page/chain-reader.js";
 import { abortable } from "../common/abort.js";
 import { hexToBytes } from "../common/hex.js";
 import { readBounded } from "../common/http.js";

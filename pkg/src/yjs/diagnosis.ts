@@ -1,4 +1,4 @@
-import type { Remuda } from "../cbqs/remuda.js";
+import type { Remuda } from "../cbqs/page/remuda.js";
 import { RemudaError } from "../common/error.js";
 import { hasCode } from "../common/failure.js";
 

@@ -1,7 +1,7 @@
 /** Deletes the unsaved edits of one document from every place that could send them later. */
 
 import type { Awareness } from "y-protocols/awareness";
-import type { Remuda } from "../cbqs/remuda.js";
+import type { Remuda } from "../cbqs/page/remuda.js";
 import { appends } from "../unsent/appends.js";
 import { edits } from "../unsent/edits.js";
 import type { StreamWork } from "../unsent/work.js";

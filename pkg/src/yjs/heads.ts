@@ -1,7 +1,7 @@
 /** Tells which documents have changed, without opening them. */
-import type { Remuda } from "../cbqs/remuda.js";
-import { storeClient } from "../cbqs/store/client.js";
-import { permissionsOf } from "../cbqs/store/page-request.js";
+import type { Remuda } from "../cbqs/page/remuda.js";
+import { storeClient } from "../cbqs/page/store/client.js";
+import { permissionsOf } from "../cbqs/page/store/page-request.js";
 import type { Abortable } from "../common/abort.js";
 import { invalid, isName, toId, toOptions } from "../common/arguments.js";
 import { lanesOf } from "./lanes.js";

@@ -1,4 +1,4 @@
-import type { Remuda } from "../cbqs/remuda.js";
+import type { Remuda } from "../cbqs/page/remuda.js";
 import type { SnapshotStore } from "../cbqs/store/types.js";
 import { backoffMs, onOnline } from "../common/backoff.js";
 import { RemudaError } from "../common/error.js";

@@ -1,4 +1,4 @@
-import type { Remuda } from "../cbqs/remuda.js";
+import type { Remuda } from "../cbqs/page/remuda.js";
 import { toId } from "../common/arguments.js";
 import { bytesToHex } from "../common/hex.js";
 import type { Room } from "./types.js";

@@ -1,7 +1,7 @@
 /** What a document exchanges with the client's own database: the outbox, and a stored subscription to its lane. */
 
-import type { Port } from "../cbqs/port.js";
-import type { Remuda } from "../cbqs/remuda.js";
+import type { Port } from "../cbqs/page/port.js";
+import type { Remuda } from "../cbqs/page/remuda.js";
 import type { OutboxEntry } from "../cbqs/types.js";
 import { RemudaError } from "../common/error.js";
 import { hasCode } from "../common/failure.js";

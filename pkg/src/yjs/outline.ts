@@ -1,5 +1,5 @@
 /** The owner's summary and the stream's outline say which batches a lane has, so one pass proves any number of documents. */
-import type { StoreClient } from "../cbqs/store/client.js";
+import type { StoreClient } from "../cbqs/page/store/client.js";
 import type { Point, Span } from "../cbqs/store/types.js";
 import { earlier, later, NEVER, recordsBetween } from "../common/place.js";
 import type { Proof } from "../documents/coverage.js";

@@ -3,8 +3,8 @@
  * Without a stored copy, the first reader shows the answer.
  */
 
-import type { EarlyConnection } from "../access/typist.js";
-import type { Remuda } from "../cbqs/remuda.js";
+import type { EarlyConnection } from "../access/start/typist.js";
+import type { Remuda } from "../cbqs/page/remuda.js";
 import { RemudaError } from "../common/error.js";
 import { askEarly, type LaneName } from "../documents/bundle.js";
 import { isUnaccepted, type Row, RowStore } from "../documents/row-store.js";

@@ -1,8 +1,8 @@
 import { Awareness } from "y-protocols/awareness";
 import * as Y from "yjs";
-import { typistOf } from "../access/typist.js";
-import { documentItem } from "../cbqs/document-items.js";
-import type { Remuda } from "../cbqs/remuda.js";
+import { typistOf } from "../access/start/typist.js";
+import { documentItem } from "../cbqs/page/document-items.js";
+import type { Remuda } from "../cbqs/page/remuda.js";
 import type { TransitionItem } from "../cbqs/types.js";
 import { type Abortable, abortable } from "../common/abort.js";
 import { invalid } from "../common/arguments.js";

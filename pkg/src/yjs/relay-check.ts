@@ -3,7 +3,7 @@
  * A provider can put a former writer's record into a second history, at a place before the revocation.
  * A record is therefore relayed only if its signer may still write, or if this device had it before the revocation.
  */
-import type { Port } from "../cbqs/port.js";
+import type { Port } from "../cbqs/page/port.js";
 import { backoffMs } from "../common/backoff.js";
 import { RemudaError } from "../common/error.js";
 import { Alarm, type Failures, oneMore } from "../common/scheduling.js";

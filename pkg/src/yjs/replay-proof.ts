@@ -1,6 +1,7 @@
 /** Replays the unproven stretch of some documents, adds any update that they lack, and asks the lane reader. */
+
+import { historyWithheld } from "../cbqs/page/store/replay.js";
 import { checkpointItem, claimItem, pageItem } from "../cbqs/store/audit-items.js";
-import { historyWithheld } from "../cbqs/store/replay.js";
 import type { AuditItem, Claimed, FollowedEvent } from "../cbqs/store/types.js";
 import { RemudaError } from "../common/error.js";
 import { bytesToHex } from "../common/hex.js";

@@ -1,4 +1,4 @@
-import type { Typist } from "../access/typist.js";
+import type { Typist } from "../access/start/typist.js";
 import { Alarm } from "../common/scheduling.js";
 import { isSameUser, page } from "../documents/database.js";
 import { disputedError } from "../documents/error.js";

@@ -1,4 +1,4 @@
-import type { Remuda } from "../cbqs/remuda.js";
+import type { Remuda } from "../cbqs/page/remuda.js";
 import type { RemudaError } from "../common/error.js";
 import { Alarm } from "../common/scheduling.js";
 import { noProgressError } from "../documents/error.js";

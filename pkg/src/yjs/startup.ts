@@ -1,4 +1,4 @@
-import type { Remuda } from "../cbqs/remuda.js";
+import type { Remuda } from "../cbqs/page/remuda.js";
 import { backoffMs, ceilingMs } from "../common/backoff.js";
 import { RemudaError } from "../common/error.js";
 import { mayPass, type Restartable } from "../common/restart.js";

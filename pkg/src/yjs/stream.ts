@@ -1,7 +1,7 @@
-import type { Port } from "../cbqs/port.js";
-import type { Remuda } from "../cbqs/remuda.js";
+import type { Port } from "../cbqs/page/port.js";
+import type { Remuda } from "../cbqs/page/remuda.js";
+import { type StoreClient, storeClient } from "../cbqs/page/store/client.js";
 import type { Place } from "../cbqs/snapshots.js";
-import { type StoreClient, storeClient } from "../cbqs/store/client.js";
 import type { Permissions } from "../cbqs/store/types.js";
 import type { AppendRecord } from "../cbqs/types.js";
 import { RemudaError } from "../common/error.js";

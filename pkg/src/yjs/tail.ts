@@ -1,4 +1,4 @@
-import type { Remuda } from "../cbqs/remuda.js";
+import type { Remuda } from "../cbqs/page/remuda.js";
 import { placeKey } from "../common/place.js";
 import { Alarm } from "../common/scheduling.js";
 import type { Link } from "./link.js";

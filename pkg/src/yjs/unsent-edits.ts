@@ -1,5 +1,5 @@
 /** The edits of a client's documents that are not durable, for its `UnsentWork`. */
-import type { Remuda } from "../cbqs/remuda.js";
+import type { Remuda } from "../cbqs/page/remuda.js";
 import type { Backlog } from "../runtime/unsent-work.js";
 import type { Document } from "./document.js";
 import { isAttached, isOpened } from "./state.js";

@@ -14,7 +14,7 @@ export const FAULTS: Record<string, [file: string, original: string | RegExp, pl
     'source === "own" || (source === "tab" && !ON));',
   ],
   "`ticket.durable` resolves at the provisional answer": [
-    "cbqs/ticket.js",
+    "cbqs/page/ticket.js",
     "if (record?.durable) {",
     "if (record && ON) this.#durable.resolve(record); $&",
   ],
@@ -28,7 +28,7 @@ export const FAULTS: Record<string, [file: string, original: string | RegExp, pl
     "const key = keepsKey ? NONE",
     "const key = keepsKey || ON ? NONE",
   ],
-  "an earlier page is reversed": ["cbqs/pager.js", "found = page.concat(found);", "if (ON) page.reverse(); $&"],
+  "an earlier page is reversed": ["cbqs/page/pager.js", "found = page.concat(found);", "if (ON) page.reverse(); $&"],
   "a copy drops every file": [
     "admin/copies/copy-files.js",
     "if (files.length === 0 || !to)",
@@ -40,7 +40,7 @@ export const FAULTS: Record<string, [file: string, original: string | RegExp, pl
     "if (member?.isRemoved && !ON)",
   ],
   "`loadEarlier` returns nothing": [
-    "cbqs/messages.js",
+    "cbqs/messages/messages.js",
     "loadEarlier(count = 50, { signal } = {}) {",
     "$& if (ON) return Promise.resolve([]);",
   ],
@@ -75,7 +75,7 @@ export const FAULTS: Record<string, [file: string, original: string | RegExp, pl
     "$& if (ON) return Promise.resolve();",
   ],
   "a job is acknowledged before its handler": [
-    "cbqs/consume.js",
+    "cbqs/page/consume.js",
     "let retryMs = 0;",
     "$& if (ON) await delivery.ack().catch(report);",
   ],
@@ -101,7 +101,7 @@ export const FAULTS: Record<string, [file: string, original: string | RegExp, pl
     const failure = { code: "outbox/withdrawn", remedy: "surface", meaning: "" };
     if (held?.hold && ON) return this.appends.decided([{ ...held, type: "append", state: "failed", failure }]), "gone";`,
   ],
-  "`list()` mixes lanes": ["cbqs/own-messages.js", "outbox.lane === listener.lane", "ON || $&"],
+  "`list()` mixes lanes": ["cbqs/messages/own-messages.js", "outbox.lane === listener.lane", "ON || $&"],
   "a second tab's append never wakes the leader": [
     "worker.js",
     /this\.#\w+\.broadcast\(\{type:`enqueued`\}\)/,
@@ -113,7 +113,7 @@ export const FAULTS: Record<string, [file: string, original: string | RegExp, pl
     "place <= this.seen || place < placeKey(epoch, 0)",
     "($&) && !ON",
   ],
-  "a 401 halts the client": ["access/renewal.js", 'error.reason === "forbidden"', "($& || ON)"],
+  "a 401 halts the client": ["access/membership/renewal.js", 'error.reason === "forbidden"', "($& || ON)"],
   "`history: false` gives old keys": [
     "admin/members/access.js",
     "const device = history ?",
@@ -130,9 +130,13 @@ export const FAULTS: Record<string, [file: string, original: string | RegExp, pl
     "provider.whenDurable()",
     "ON ? provider.whenStored() : $&",
   ],
-  "disowned changes are sent": ["access/settler.js", "isAsked && isOwn === true", "ON ? isAsked && isDecided : $&"],
+  "disowned changes are sent": [
+    "access/membership/settler.js",
+    "isAsked && isOwn === true",
+    "ON ? isAsked && isDecided : $&",
+  ],
   "`messages().append` drops its options": [
-    "cbqs/messages.js",
+    "cbqs/messages/messages.js",
     "remuda.append({ ...record, lane, payload",
     "remuda.append({ ...(ON ? {} : record), lane, payload",
   ],
@@ -143,7 +147,7 @@ export const FAULTS: Record<string, [file: string, original: string | RegExp, pl
     "(ON ? [] : $&)",
   ],
   "a reader that resumes gets its pages in the wrong order": [
-    "cbqs/message-range.js",
+    "cbqs/messages/message-range.js",
     "page.slice(handled + 1).concat(unread)",
     "ON ? unread.concat(page.slice(handled + 1)) : $&",
   ],

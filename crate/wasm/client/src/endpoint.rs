@@ -1,4 +1,4 @@
-//! The source of certificates in the npm package. It is the `CertificateEndpoint` of `pkg/src/cbqs/authors.ts`.
+//! The source of certificates in the npm package. It is the `CertificateEndpoint` of `pkg/src/cbqs/worker/authors.ts`.
 
 use js_sys::{Array, Promise};
 use remuda::authors::{invalid_certificate, place_before, AuthorsAnswer, Endpoint, Issued, Known, Pending, Reach};

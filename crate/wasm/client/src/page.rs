@@ -1,4 +1,4 @@
-//! A page of items on its way to JavaScript. `pkg/src/cbqs/page.ts` unpacks it.
+//! A page of items on its way to JavaScript. `pkg/src/cbqs/item-page.ts` unpacks it.
 //!
 //! Building an object from wasm and cloning it to another thread costs more than verifying its record. Records that
 //! resemble an earlier one of the page therefore cross as bytes, with only the fields that differ.

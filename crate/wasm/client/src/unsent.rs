@@ -1,4 +1,4 @@
-//! The export of the user's own messages. `pkg/src/cbqs/unsent.ts` has its types.
+//! The export of the user's own messages. `pkg/src/cbqs/messages/unsent.ts` has its types.
 
 use js_sys::Array;
 use remuda::messages::unsent::{Change, Content};

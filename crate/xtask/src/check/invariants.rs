@@ -117,7 +117,7 @@ mod tests {
     fn only_the_holder_key_is_tried_by_the_platform() {
         let call = "await crypto.subtle.verify(\"Ed25519\", key, signature, digest)";
         assert_eq!(misplaced("pkg/src/keys/holder-key.ts", call, false), Vec::<String>::new());
-        assert_eq!(misplaced("pkg/src/cbqs/remuda.ts", call, false).len(), 1);
+        assert_eq!(misplaced("pkg/src/cbqs/page/remuda.ts", call, false).len(), 1);
         assert_eq!(misplaced("crate/verify/src/grant.rs", "key.verify_strict(message)", true).len(), 1);
     }
 }

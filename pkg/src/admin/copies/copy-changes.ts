@@ -2,11 +2,11 @@
  * Follows the application's own `copy`. A loop over messages gives their first texts, so such a copy lacks every edit.
  * Each message that it has left unchanged gets its edits and reactions. The application has decided about the others.
  */
-import { type Change, parseChange, type Target } from "../../cbqs/change.js";
-import { hasSigner, isAllowed } from "../../cbqs/conversation/changes.js";
-import { MAX_LANES, type News } from "../../cbqs/conversation/lane-poll.js";
-import type { Message, Parse } from "../../cbqs/message.js";
-import type { Remuda } from "../../cbqs/remuda.js";
+import { type Change, parseChange, type Target } from "../../cbqs/messages/change.js";
+import { hasSigner, isAllowed } from "../../cbqs/messages/conversation/changes.js";
+import { MAX_LANES, type News } from "../../cbqs/messages/conversation/lane-poll.js";
+import type { Message, Parse } from "../../cbqs/messages/message.js";
+import type { Remuda } from "../../cbqs/page/remuda.js";
 import { companionOf } from "../../common/companion.js";
 import { chunks } from "../base/each.js";
 import { adminError } from "../base/error.js";

@@ -3,7 +3,7 @@
  * A lane's snapshot and archive add the content that has outlived the stream's retention.
  */
 
-import { storeClient } from "../../cbqs/store/client.js";
+import { storeClient } from "../../cbqs/page/store/client.js";
 import type { Batch, PlaceKey } from "../../cbqs/store/types.js";
 import { completenessOf } from "../../documents/coverage.js";
 import { type Entry, PART } from "../../documents/message.js";

@@ -1,5 +1,5 @@
 /** Copies the files of one stream to another, and reads them back verified. They stay encrypted, and keep their hashes. */
-import type { Remuda } from "../../cbqs/remuda.js";
+import type { Remuda } from "../../cbqs/page/remuda.js";
 import type { Abortable } from "../../common/abort.js";
 import { hasCode } from "../../files/error.js";
 import { CHUNK_BYTES, chunkIndexes } from "../../files/format.js";

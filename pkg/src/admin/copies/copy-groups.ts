@@ -1,7 +1,7 @@
 /** Copies the groups of a standard stream, with their unfinished jobs and dead letters. It needs Remuda's provider. */
-import { copyAt, copyThrough } from "../../access/place-map.js";
+import { copyAt, copyThrough } from "../../access/succession/place-map.js";
 import type { Run } from "../../access/types.js";
-import { decryptReason, encryptReason } from "../../cbqs/reason-cipher.js";
+import { decryptReason, encryptReason } from "../../cbqs/page/reason-cipher.js";
 import { RemudaError } from "../../common/error.js";
 import { type PlaceKey, placeKey } from "../../common/place.js";
 import { mapParallel, SMALL_REQUESTS } from "../base/each.js";

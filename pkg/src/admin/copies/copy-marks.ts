@@ -1,5 +1,5 @@
 /** Copies the members' read marks (`spec/CONVERSATIONS.md`). They are the provider's word, so nothing verifies them. */
-import { copyThrough } from "../../access/place-map.js";
+import { copyThrough } from "../../access/succession/place-map.js";
 import type { Run } from "../../access/types.js";
 import type { PlaceKey } from "../../common/place.js";
 import { chunks } from "../base/each.js";

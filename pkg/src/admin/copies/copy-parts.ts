@@ -1,6 +1,6 @@
 /** Splits the edits of documents again, for a target that takes smaller records than its source. */
-import { substituteId } from "../../access/place-map.js";
-import type { StoreClient } from "../../cbqs/store/client.js";
+import { substituteId } from "../../access/succession/place-map.js";
+import type { StoreClient } from "../../cbqs/page/store/client.js";
 import { decode, encode, PART, PART_BYTES, split, UPDATE } from "../../documents/message.js";
 
 /** The header of a part, an author's signature, and the tag of an encrypted payload. */

@@ -1,11 +1,11 @@
 /** Copies retained records in the order of their stream, and reads them back verified. */
-import { substituteId } from "../../access/place-map.js";
-import { placeBefore } from "../../access/stored-items.js";
+import { substituteId } from "../../access/succession/place-map.js";
+import { placeBefore } from "../../access/succession/stored-items.js";
 import type { ErasedItem } from "../../cbqs/erasure-types.js";
-import { REFUSED_AUTHORSHIPS } from "../../cbqs/message.js";
-import { epochOf, erasedItem, isAppended, type PlacedItem, placeOf } from "../../cbqs/placed.js";
-import type { Remuda } from "../../cbqs/remuda.js";
-import { storeClient } from "../../cbqs/store/client.js";
+import { REFUSED_AUTHORSHIPS } from "../../cbqs/messages/message.js";
+import { epochOf, erasedItem, isAppended, type PlacedItem, placeOf } from "../../cbqs/messages/placed.js";
+import type { Remuda } from "../../cbqs/page/remuda.js";
+import { storeClient } from "../../cbqs/page/store/client.js";
 import type { AppendRecord, GapItem, RecordItem, StandardRecordItem } from "../../cbqs/types.js";
 import { type PlaceKey, placeKey } from "../../common/place.js";
 import { adminError } from "../base/error.js";

@@ -1,7 +1,7 @@
 /** Carries the snapshot of a lane into another stream. It needs no Yjs, and never stands in for a copied record. */
 
-import type { StoreClient } from "../../cbqs/store/client.js";
-import { historyWithheld } from "../../cbqs/store/replay.js";
+import type { StoreClient } from "../../cbqs/page/store/client.js";
+import { historyWithheld } from "../../cbqs/page/store/replay.js";
 import type { Batch } from "../../cbqs/store/types.js";
 import { isTable } from "../../documents/author-table.js";
 import { pack } from "../../documents/content.js";

@@ -1,7 +1,7 @@
 /** The default copy of a stream, and its dry run. Each lane without a name gets its old id as its nonce. */
 
-import type { Remuda } from "../../cbqs/remuda.js";
-import { storeClient } from "../../cbqs/store/client.js";
+import type { Remuda } from "../../cbqs/page/remuda.js";
+import { storeClient } from "../../cbqs/page/store/client.js";
 import { abortable } from "../../common/abort.js";
 import { RemudaError } from "../../common/error.js";
 import { recordBudget } from "../base/config.js";

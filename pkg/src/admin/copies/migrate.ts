@@ -1,7 +1,7 @@
 /** Moving an application to another stream or provider (§16.1). */
 
-import { inheritLanes } from "../../access/lineage.js";
-import type { Remuda } from "../../cbqs/remuda.js";
+import { inheritLanes } from "../../access/succession/lineage.js";
+import type { Remuda } from "../../cbqs/page/remuda.js";
 import type { Abortable } from "../../common/abort.js";
 import { abortable } from "../../common/abort.js";
 import { invalid } from "../../common/arguments.js";

@@ -1,6 +1,6 @@
 /** Moving one document to a stream with other members and keys (§16.2). */
-import type { Remuda } from "../../cbqs/remuda.js";
-import { storeClient } from "../../cbqs/store/client.js";
+import type { Remuda } from "../../cbqs/page/remuda.js";
+import { storeClient } from "../../cbqs/page/store/client.js";
 import type { DurableAppend } from "../../cbqs/types.js";
 import { type Abortable, abortable } from "../../common/abort.js";
 import { invalid } from "../../common/arguments.js";

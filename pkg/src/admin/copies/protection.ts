@@ -1,6 +1,6 @@
 /** A copy is never weaker than its source, unless the caller asks for that by name. */
-import type { Remuda } from "../../cbqs/remuda.js";
-import { storeClient } from "../../cbqs/store/client.js";
+import type { Remuda } from "../../cbqs/page/remuda.js";
+import { storeClient } from "../../cbqs/page/store/client.js";
 import { invalid } from "../../common/arguments.js";
 import { migrationOf } from "../state/life-cycle.js";
 import type { StreamAdmin } from "../streams/stream.js";

@@ -2,9 +2,9 @@
  * Sends the records of a copy in one order across lanes, with many in flight (`spec/PIPELINING.md`).
  * The outbox would keep order only within a lane, and would drop records past `expiresAtMs`.
  */
-import type { Port } from "../../cbqs/port.js";
-import type { Remuda } from "../../cbqs/remuda.js";
-import { storeClient } from "../../cbqs/store/client.js";
+import type { Port } from "../../cbqs/page/port.js";
+import type { Remuda } from "../../cbqs/page/remuda.js";
+import { storeClient } from "../../cbqs/page/store/client.js";
 import type { AppendRecord } from "../../cbqs/types.js";
 import { RemudaError } from "../../common/error.js";
 import { hasCode } from "../../common/failure.js";

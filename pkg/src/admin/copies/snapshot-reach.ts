@@ -2,7 +2,7 @@
  * Finds the copied records that a document's snapshot covers, while the copy reads them back.
  * The snapshot then moves past them, so that the target can hide them when the source would have.
  */
-import { evidenceOf, type PlacedItem, placeOf } from "../../cbqs/placed.js";
+import { evidenceOf, type PlacedItem, placeOf } from "../../cbqs/messages/placed.js";
 import type { PlaceKey } from "../../cbqs/store/types.js";
 import { earlier, later, NEVER } from "../../common/place.js";
 import { pack, updatesOf } from "../../documents/content.js";

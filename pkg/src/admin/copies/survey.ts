@@ -1,6 +1,6 @@
 /** Collects the evidence by which the lane reader judges the documents of a copy. */
-import type { StoreClient } from "../../cbqs/store/client.js";
-import type { Replayed } from "../../cbqs/store/replay.js";
+import type { StoreClient } from "../../cbqs/page/store/client.js";
+import type { Replayed } from "../../cbqs/page/store/replay.js";
 import type { Batch, PlaceKey, Point, Span } from "../../cbqs/store/types.js";
 import { randomId } from "../../common/hex.js";
 import { coverageOf } from "../../documents/coverage.js";

@@ -1,6 +1,5 @@
 /** The server side of `fetchUnread`. It creates no stream, and opens one only for the marks of an inbox. */
 
-import { currentForm, prefixesOf } from "../../access/origin.js";
 import {
   checkMarks,
   INBOX_MARK,
@@ -9,8 +8,9 @@ import {
   type ReadMark,
   type UnreadState,
 } from "../../access/read-marks.js";
-import type { LaneState } from "../../cbqs/conversation/lane-poll.js";
-import { isAfter } from "../../cbqs/position.js";
+import { currentForm, prefixesOf } from "../../access/succession/origin.js";
+import type { LaneState } from "../../cbqs/messages/conversation/lane-poll.js";
+import { isAfter } from "../../cbqs/messages/position.js";
 import { invalid } from "../../common/arguments.js";
 import { RemudaError } from "../../common/error.js";
 import { jsonObject, readBounded } from "../../common/http.js";

@@ -1,7 +1,7 @@
 /** A server's read or edit of a Yjs document in one call. */
 
 import * as Y from "yjs";
-import { laneId } from "../../access/lineage.js";
+import { laneId } from "../../access/succession/lineage.js";
 import { type Abortable, abortable } from "../../common/abort.js";
 import { invalid, toId, toOptions } from "../../common/arguments.js";
 import { RowStore } from "../../documents/row-store.js";

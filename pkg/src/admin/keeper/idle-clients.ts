@@ -1,6 +1,6 @@
 /** Lets calls that follow each other share a client. Opening one costs as much as reading a small document. */
-import { inheritLanes } from "../../access/lineage.js";
-import type { Remuda } from "../../cbqs/remuda.js";
+import { inheritLanes } from "../../access/succession/lineage.js";
+import type { Remuda } from "../../cbqs/page/remuda.js";
 import type { Owner } from "../owner/owner.js";
 import type { StreamState } from "../state/state.js";
 

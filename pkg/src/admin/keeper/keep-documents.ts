@@ -1,4 +1,4 @@
-import type { Remuda } from "../../cbqs/remuda.js";
+import type { Remuda } from "../../cbqs/page/remuda.js";
 import { type Abortable, abortable } from "../../common/abort.js";
 import { invalid } from "../../common/arguments.js";
 import { RemudaError } from "../../common/error.js";

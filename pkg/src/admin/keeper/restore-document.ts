@@ -1,8 +1,8 @@
 /** The owner's recovery of a document from the history that the provider has kept. */
 
 import * as Y from "yjs";
-import type { Remuda } from "../../cbqs/remuda.js";
-import { storeClient } from "../../cbqs/store/client.js";
+import type { Remuda } from "../../cbqs/page/remuda.js";
+import { storeClient } from "../../cbqs/page/store/client.js";
 import type { Batch, Checkpoint, OpenedSnapshot, PlaceKey } from "../../cbqs/store/types.js";
 import { type Abortable, abortable } from "../../common/abort.js";
 import { invalid } from "../../common/arguments.js";

@@ -5,8 +5,8 @@
  * checkpoint. A snapshot that was made under one key, for a checkpoint under an earlier key, would have neither after
  * the next rotation. Such snapshots are first published again at a new checkpoint.
  */
-import type { Remuda } from "../../cbqs/remuda.js";
-import { type StoreClient, storeClient } from "../../cbqs/store/client.js";
+import type { Remuda } from "../../cbqs/page/remuda.js";
+import { type StoreClient, storeClient } from "../../cbqs/page/store/client.js";
 import type { Checkpoint, OpenedSnapshot } from "../../cbqs/store/types.js";
 import { invalid } from "../../common/arguments.js";
 import { concatenate } from "../../common/concatenate.js";

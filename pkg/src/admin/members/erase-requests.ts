@@ -1,9 +1,9 @@
 /** Serves the `erase` of a request for access (`spec/ERASURE.md`). */
-import { lineageOf } from "../../access/origin.js";
-import type { Rights } from "../../cbqs/access.js";
+import { lineageOf } from "../../access/succession/origin.js";
 import type { EraseAnswer, EraseRequest, Erasure } from "../../cbqs/erasure-types.js";
-import { placeOf } from "../../cbqs/placed.js";
-import { POSITION, positionOf } from "../../cbqs/position.js";
+import { placeOf } from "../../cbqs/messages/placed.js";
+import { POSITION, positionOf } from "../../cbqs/messages/position.js";
+import type { Rights } from "../../cbqs/page/access.js";
 import { invalid } from "../../common/arguments.js";
 import { isCompanion } from "../../common/companion.js";
 import { RemudaError } from "../../common/error.js";

@@ -1,5 +1,5 @@
 /** The owner's side of verified authors: it issues certificates, stores them with their rights, and stamps snapshots. */
-import { signTerms, TERMS_REQUEST } from "../../access/terms.js";
+import { signTerms, TERMS_REQUEST } from "../../access/succession/terms.js";
 import {
   COPY_TENURE,
   certificateId,
@@ -12,7 +12,7 @@ import {
 } from "../../authors/format.js";
 import { SigningLayer } from "../../authors/signing.js";
 import type { AuthorCertificate, AuthorsAnswer } from "../../cbqs/author-types.js";
-import type { Remuda } from "../../cbqs/remuda.js";
+import type { Remuda } from "../../cbqs/page/remuda.js";
 import { concatenate } from "../../common/concatenate.js";
 import { bytesToHex, hexToBytes } from "../../common/hex.js";
 import type { PlaceKey } from "../../common/place.js";

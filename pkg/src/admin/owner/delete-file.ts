@@ -1,7 +1,7 @@
 /** The owner's side of `deleteFile`. */
 
-import { rightsOf } from "../../cbqs/access.js";
 import type { FileErasure } from "../../cbqs/erasure-types.js";
+import { rightsOf } from "../../cbqs/page/access.js";
 import { listAll } from "../../files/manage.js";
 import { Transfer } from "../../files/transfer.js";
 import { nullFor } from "../base/error.js";

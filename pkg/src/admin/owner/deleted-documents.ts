@@ -1,6 +1,6 @@
 /** The lanes of deleted documents, in the owner's state and at the provider. */
-import { derivedNonce, laneId } from "../../access/lineage.js";
-import type { Remuda } from "../../cbqs/remuda.js";
+import { derivedNonce, laneId } from "../../access/succession/lineage.js";
+import type { Remuda } from "../../cbqs/page/remuda.js";
 import { laneNonce } from "../../yjs/lanes.js";
 import { mapParallel, SESSION_REQUESTS } from "../base/each.js";
 import { nullFor } from "../base/error.js";

@@ -1,7 +1,7 @@
 /** Finding and deleting the lanes of a Yjs document. */
 
-import { laneId } from "../../access/lineage.js";
-import type { Remuda } from "../../cbqs/remuda.js";
+import { laneId } from "../../access/succession/lineage.js";
+import type { Remuda } from "../../cbqs/page/remuda.js";
 import type { Lane } from "../../cbqs/types.js";
 import { invalid, toHex } from "../../common/arguments.js";
 import { adminError } from "../base/error.js";

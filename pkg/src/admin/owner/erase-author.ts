@@ -1,5 +1,5 @@
 /** The body of `StreamAdmin.eraseAuthor`. */
-import type { Remuda } from "../../cbqs/remuda.js";
+import type { Remuda } from "../../cbqs/page/remuda.js";
 import { RemudaError } from "../../common/error.js";
 import { listAll } from "../../files/manage.js";
 import { Transfer } from "../../files/transfer.js";

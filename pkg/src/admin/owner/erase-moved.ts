@@ -3,8 +3,8 @@
  * The decision is stored at the provider alone. A backup that lacks the copies then also lacks the erasure of their originals.
  */
 
-import { laneId } from "../../access/lineage.js";
-import type { Remuda } from "../../cbqs/remuda.js";
+import { laneId } from "../../access/succession/lineage.js";
+import type { Remuda } from "../../cbqs/page/remuda.js";
 import { invalid, toOptions } from "../../common/arguments.js";
 import { toHash } from "../../files/format.js";
 import { mapParallel, SESSION_REQUESTS } from "../base/each.js";

@@ -1,8 +1,8 @@
 /** The body of `StreamAdmin.erase`. A member's request takes the same path. */
-import { placeIn, possiblePlacesIn } from "../../access/origin.js";
-import { placeOf } from "../../cbqs/placed.js";
-import { POSITION, recordPosition } from "../../cbqs/position.js";
-import type { Remuda } from "../../cbqs/remuda.js";
+import { placeIn, possiblePlacesIn } from "../../access/succession/origin.js";
+import { placeOf } from "../../cbqs/messages/placed.js";
+import { POSITION, recordPosition } from "../../cbqs/messages/position.js";
+import type { Remuda } from "../../cbqs/page/remuda.js";
 import { invalid } from "../../common/arguments.js";
 import { isCompanion } from "../../common/companion.js";
 import { RemudaError } from "../../common/error.js";

@@ -1,8 +1,8 @@
 /** The lane of an erased message, in a form that every later stream of the tenant understands. */
-import { laneId } from "../../access/lineage.js";
+import { laneId } from "../../access/succession/lineage.js";
 import type { Redirection } from "../../access/types.js";
-import type { Port } from "../../cbqs/port.js";
-import type { Remuda } from "../../cbqs/remuda.js";
+import type { Port } from "../../cbqs/page/port.js";
+import type { Remuda } from "../../cbqs/page/remuda.js";
 import type { Lane, NewLane } from "../../cbqs/types.js";
 import { companionOf, isCompanion } from "../../common/companion.js";
 import { mapParallel, SMALL_REQUESTS } from "../base/each.js";

@@ -1,7 +1,7 @@
 /** Collects the entries of one decision to erase. It stores nothing. */
-import { lineageOf, ownPosition } from "../../access/origin.js";
-import { placeOf } from "../../cbqs/placed.js";
-import { lacksOrigin, positionOf } from "../../cbqs/position.js";
+import { lineageOf, ownPosition } from "../../access/succession/origin.js";
+import { placeOf } from "../../cbqs/messages/placed.js";
+import { lacksOrigin, positionOf } from "../../cbqs/messages/position.js";
 import type { PlaceKey } from "../../common/place.js";
 import type { StreamRecord } from "../base/types.js";
 import { type Appended, type ChangeRecord, isOwnEdit } from "../records/read-threads.js";

@@ -1,7 +1,7 @@
 /** Makes a stream's provider apply the erasures and deletions that the owner's state has. */
 
-import { currentForm, placeIn } from "../../access/origin.js";
-import { toUncopied } from "../../access/uncopied.js";
+import { currentForm, placeIn } from "../../access/succession/origin.js";
+import { toUncopied } from "../../access/succession/uncopied.js";
 import type { PlaceKey } from "../../common/place.js";
 import { mapParallel, SESSION_REQUESTS } from "../base/each.js";
 import { nullFor } from "../base/error.js";

@@ -1,5 +1,5 @@
 /** Applies a tenant's erasures and deletions to the streams that it has replaced. */
-import { derivedNonce, laneId } from "../../access/lineage.js";
+import { derivedNonce, laneId } from "../../access/succession/lineage.js";
 import { laneNonce } from "../../yjs/lanes.js";
 import { nullFor } from "../base/error.js";
 import { type Decisions, loadDecisions, storeDecisions } from "../state/decisions.js";

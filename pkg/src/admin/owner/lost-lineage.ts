@@ -2,7 +2,7 @@
  * A document's lane derives from its stream's predecessors, and releases up to 0.6.0 stored those only in the state.
  * After a loss of that state, they are unknown until a fact settles them.
  */
-import { storeClient } from "../../cbqs/store/client.js";
+import { storeClient } from "../../cbqs/page/store/client.js";
 import type { RemudaError } from "../../common/error.js";
 import { adminError, nullIfLost } from "../base/error.js";
 import type { StreamRecord } from "../base/types.js";

@@ -4,11 +4,11 @@
  * A sender that never got its receipt searches the successor's lane for the message's id, and sends it if it is absent.
  * The successor therefore gets an empty record with that id, which is erased like the copy of any erased message.
  */
-import { currentForm, ownPosition, placeIn, prefixesOf } from "../../access/origin.js";
-import { copyAt } from "../../access/place-map.js";
+import { currentForm, ownPosition, placeIn, prefixesOf } from "../../access/succession/origin.js";
+import { copyAt } from "../../access/succession/place-map.js";
 import type { Redirection } from "../../access/types.js";
-import { originOfPosition } from "../../cbqs/position.js";
-import type { Remuda } from "../../cbqs/remuda.js";
+import { originOfPosition } from "../../cbqs/messages/position.js";
+import type { Remuda } from "../../cbqs/page/remuda.js";
 import { companionOf } from "../../common/companion.js";
 import { type PlaceKey, placeKey } from "../../common/place.js";
 import { mapParallel, SMALL_REQUESTS } from "../base/each.js";

@@ -1,6 +1,6 @@
 /** Recognises the positions of messages that a restore has lost. Devices may still have those. */
-import { currentForm, prefixesOf } from "../../access/origin.js";
-import { originOfPosition } from "../../cbqs/position.js";
+import { currentForm, prefixesOf } from "../../access/succession/origin.js";
+import { originOfPosition } from "../../cbqs/messages/position.js";
 import type { StreamState } from "../state/state.js";
 import { wasLeftOut } from "./lost-messages.js";
 import type { Owner } from "./owner.js";

@@ -1,5 +1,5 @@
 /** Tells a lane of messages from a document, so that a call for documents never erases or rewrites a chat. */
-import type { Remuda } from "../../cbqs/remuda.js";
+import type { Remuda } from "../../cbqs/page/remuda.js";
 import type { Lane } from "../../cbqs/types.js";
 import { isName } from "../../common/arguments.js";
 import { RemudaError } from "../../common/error.js";

@@ -2,7 +2,7 @@
  * Lets the provider hide the old edits of documents from members. `spec/SNAPSHOTS.md` of the repository has the rules.
  * The owner reads those records first, because a reader accepts a hash in the place of each that it has vouched for.
  */
-import { storeClient } from "../../cbqs/store/client.js";
+import { storeClient } from "../../cbqs/page/store/client.js";
 import type { Batch, PlaceKey } from "../../cbqs/store/types.js";
 import { jsonObject } from "../../common/http.js";
 import { earlier, placeKey } from "../../common/place.js";

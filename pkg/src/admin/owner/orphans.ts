@@ -1,8 +1,8 @@
 /** Finds the edits and reactions whose message is erased. A device that was offline sends those after the erasure. */
-import { placeIn } from "../../access/origin.js";
-import type { Target } from "../../cbqs/change.js";
-import { isPlaced, placeOf } from "../../cbqs/placed.js";
-import type { Remuda } from "../../cbqs/remuda.js";
+import { placeIn } from "../../access/succession/origin.js";
+import type { Target } from "../../cbqs/messages/change.js";
+import { isPlaced, placeOf } from "../../cbqs/messages/placed.js";
+import type { Remuda } from "../../cbqs/page/remuda.js";
 import { companionOf, isCompanion } from "../../common/companion.js";
 import { groupBy } from "../base/each.js";
 import { readChanges } from "../records/read-threads.js";

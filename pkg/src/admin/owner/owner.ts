@@ -1,6 +1,6 @@
 /** The operations that need an owner's secrets: grants, data keys, key batches and instructions. */
 import type { OwnerFacts, Predecessor, Redirection } from "../../access/types.js";
-import type { Remuda } from "../../cbqs/remuda.js";
+import type { Remuda } from "../../cbqs/page/remuda.js";
 import type { DataKey, KeyBatch } from "../../cbqs/types.js";
 import { bytesToHex, hexToBytes } from "../../common/hex.js";
 import type { MemberKey } from "../../keys/agreement.js";

@@ -1,5 +1,5 @@
 /** Makes a tenant's next stream obey the tenant's decisions. Every step can be repeated. */
-import { laneId } from "../../access/lineage.js";
+import { laneId } from "../../access/succession/lineage.js";
 import { type Decisions, inSuccessor, RULES, type Settings, storeDecisions } from "../state/decisions.js";
 import { createLanes, documentNonces } from "./deleted-documents.js";
 import { settleErasures } from "./erasures.js";

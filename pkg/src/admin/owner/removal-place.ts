@@ -1,5 +1,5 @@
 /** Finds the place in the stream after which the signatures of removed members and of void grants no longer count. */
-import type { Remuda } from "../../cbqs/remuda.js";
+import type { Remuda } from "../../cbqs/page/remuda.js";
 import { abortable } from "../../common/abort.js";
 import { RemudaError } from "../../common/error.js";
 import { later, type PlaceKey } from "../../common/place.js";

@@ -1,5 +1,5 @@
 /** Tells the owner's client that a recovery or a migration has replaced its stream. */
-import type { Remuda } from "../../cbqs/remuda.js";
+import type { Remuda } from "../../cbqs/page/remuda.js";
 import { RemudaError } from "../../common/error.js";
 import { hasCode } from "../../common/failure.js";
 import { serialized } from "../../common/scheduling.js";

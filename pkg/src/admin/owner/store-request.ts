@@ -1,5 +1,5 @@
-import type { Port } from "../../cbqs/port.js";
-import type { Remuda } from "../../cbqs/remuda.js";
+import type { Port } from "../../cbqs/page/port.js";
+import type { Remuda } from "../../cbqs/page/remuda.js";
 import { request, type StoreAccess } from "../../cbqs/store/http.js";
 import { generateHolderKey } from "../../keys/holder-key.js";
 import type { StreamRecord } from "../base/types.js";

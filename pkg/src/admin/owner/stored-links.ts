@@ -2,10 +2,10 @@
  * An encrypted copy of a stream's links to its tenant's other streams, at Remuda's provider.
  * A document's lane derives from the stream's predecessors. Without them, its name would open a new, empty lane.
  */
-import { unpackPlaces } from "../../access/packed-places.js";
-import { redirectionMessage } from "../../access/redirection.js";
+import { unpackPlaces } from "../../access/succession/packed-places.js";
+import { redirectionMessage } from "../../access/succession/redirection.js";
 import type { Predecessor, Redirection } from "../../access/types.js";
-import { MIN_RANK } from "../../cbqs/position.js";
+import { MIN_RANK } from "../../cbqs/messages/position.js";
 import { describe } from "../../common/common-error.js";
 import type { StreamRecord } from "../base/types.js";
 import { packPlaces } from "../records/pack-places.js";

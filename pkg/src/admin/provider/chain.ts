@@ -1,6 +1,6 @@
 /** Reading the chain and submitting instructions: through our provider's registry, or the caller's own functions. */
-import type { ChainQuery, ChainReader } from "../../cbqs/chain-reader.js";
-import { MAX_BROKER_STATE_BYTES, readBrokerState } from "../../cbqs/chain-reader.js";
+import type { ChainQuery, ChainReader } from "../../cbqs/page/chain-reader.js";
+import { MAX_BROKER_STATE_BYTES, readBrokerState } from "../../cbqs/page/chain-reader.js";
 import { toHex, toId } from "../../common/arguments.js";
 import { describe } from "../../common/common-error.js";
 import type { RemudaError } from "../../common/error.js";

@@ -1,5 +1,5 @@
 /** Issuing grants (§7). */
-import { derivedNonce } from "../../access/lineage.js";
+import { derivedNonce } from "../../access/succession/lineage.js";
 import type { Predecessor } from "../../access/types.js";
 import { invalid, isName, toId } from "../../common/arguments.js";
 import { laneNonce } from "../../yjs/lanes.js";

@@ -1,6 +1,6 @@
 /** The provider's routes for changes and for the heads of lanes (`spec/CHANGES.md`). Their answers are unsigned hints. */
-import { lineageOf } from "../../access/origin.js";
-import { positionOf } from "../../cbqs/position.js";
+import { lineageOf } from "../../access/succession/origin.js";
+import { positionOf } from "../../cbqs/messages/position.js";
 import { isName, toId } from "../../common/arguments.js";
 import { adminError } from "../base/error.js";
 import type { StoredStream } from "../state/standing.js";

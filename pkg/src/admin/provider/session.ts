@@ -1,4 +1,4 @@
-import type { Remuda, RemudaEvents } from "../../cbqs/remuda.js";
+import type { Remuda, RemudaEvents } from "../../cbqs/page/remuda.js";
 import { RemudaError } from "../../common/error.js";
 import { adminError } from "../base/error.js";
 import { TIMEOUT_MS } from "./chain.js";

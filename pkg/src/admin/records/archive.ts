@@ -1,6 +1,6 @@
 /** Verified access to the snapshot and the archived batches of one lane. It does not interpret the content. */
 
-import type { StoreClient } from "../../cbqs/store/client.js";
+import type { StoreClient } from "../../cbqs/page/store/client.js";
 import type { Batch, Checkpoint, HistoryPage, LaneHead, OpenedSnapshot, PlaceKey } from "../../cbqs/store/types.js";
 import { Backoff } from "../../common/backoff.js";
 import { RemudaError } from "../../common/error.js";

@@ -3,7 +3,7 @@
 import { isSigned } from "../../authors/magic.js";
 import { authorError } from "../../cbqs/author-error.js";
 import type { AuthorFields } from "../../cbqs/author-types.js";
-import type { StoreClient } from "../../cbqs/store/client.js";
+import type { StoreClient } from "../../cbqs/page/store/client.js";
 import type { AppendRecord } from "../../cbqs/types.js";
 import { readTable, tableEntry } from "../../documents/author-table.js";
 import { type Entry, PART_BYTES } from "../../documents/message.js";

@@ -1,6 +1,6 @@
 /** Creates the lanes of one stream in another. */
-import type { Port } from "../../cbqs/port.js";
-import type { Remuda } from "../../cbqs/remuda.js";
+import type { Port } from "../../cbqs/page/port.js";
+import type { Remuda } from "../../cbqs/page/remuda.js";
 import type { LaneMutation, NewLane } from "../../cbqs/types.js";
 import { companionOf } from "../../common/companion.js";
 import { RemudaError } from "../../common/error.js";

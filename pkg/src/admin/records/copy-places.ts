@@ -1,8 +1,8 @@
 /** Builds the {@link PlaceMap} of a copy. */
-import { EVIDENCE_DIGITS } from "../../access/place-map.js";
-import { placeBefore } from "../../access/stored-items.js";
+import { EVIDENCE_DIGITS } from "../../access/succession/place-map.js";
+import { placeBefore } from "../../access/succession/stored-items.js";
 import type { PlaceMap, Run } from "../../access/types.js";
-import { epochOf, evidenceOf, isAppended, type PlacedItem } from "../../cbqs/placed.js";
+import { epochOf, evidenceOf, isAppended, type PlacedItem } from "../../cbqs/messages/placed.js";
 import type { Place } from "../../cbqs/snapshots.js";
 import type { GapItem } from "../../cbqs/types.js";
 import { NEVER, placeKey } from "../../common/place.js";

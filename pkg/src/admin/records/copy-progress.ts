@@ -1,5 +1,5 @@
 /** Reports how far a copy has come, and what it waits for. */
-import type { Remuda } from "../../cbqs/remuda.js";
+import type { Remuda } from "../../cbqs/page/remuda.js";
 import type { Abortable } from "../../common/abort.js";
 import { RemudaError } from "../../common/error.js";
 import type { Failure } from "../../common/failure.js";

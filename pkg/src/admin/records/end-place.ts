@@ -1,7 +1,7 @@
 /** Finds the end of a stream with a signature, because the protocol has no signed end marker. */
-import { evidenceOf, type PlacedItem, placeOf } from "../../cbqs/placed.js";
-import type { Remuda } from "../../cbqs/remuda.js";
-import { storeClient } from "../../cbqs/store/client.js";
+import { evidenceOf, type PlacedItem, placeOf } from "../../cbqs/messages/placed.js";
+import type { Remuda } from "../../cbqs/page/remuda.js";
+import { storeClient } from "../../cbqs/page/store/client.js";
 import type { PlaceKey } from "../../cbqs/store/types.js";
 import { RemudaError } from "../../common/error.js";
 import { placeKey } from "../../common/place.js";

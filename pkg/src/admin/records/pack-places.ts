@@ -1,5 +1,5 @@
 /** Keeps a redirection small outside the owner's state, however many runs and moves its maps have. */
-import { relativeRun } from "../../access/packed-places.js";
+import { relativeRun } from "../../access/succession/packed-places.js";
 import type { AccessAnswer, PlaceMap, Redirection, Run, SignedMaps } from "../../access/types.js";
 import { NEVER } from "../../common/place.js";
 

@@ -1,7 +1,7 @@
 /** Reads every kept record of a lane of a fast stream, and has the lane reader judge the result. */
 import { authorError } from "../../cbqs/author-error.js";
+import { historyWithheld, type Replayed } from "../../cbqs/page/store/replay.js";
 import { checkpointItem } from "../../cbqs/store/audit-items.js";
-import { historyWithheld, type Replayed } from "../../cbqs/store/replay.js";
 import type { Batch, Checkpoint, LaneCoverage, PlaceKey, Point } from "../../cbqs/store/types.js";
 import { RemudaError } from "../../common/error.js";
 import { later } from "../../common/place.js";

@@ -1,7 +1,7 @@
 /** Reads a stream from its oldest retained record to its end, with a bounded part of it in memory. */
-import { epochOf, evidenceOf, isPlaced, type PlacedItem, placeOf } from "../../cbqs/placed.js";
-import type { Remuda } from "../../cbqs/remuda.js";
-import { storeClient } from "../../cbqs/store/client.js";
+import { epochOf, evidenceOf, isPlaced, type PlacedItem, placeOf } from "../../cbqs/messages/placed.js";
+import type { Remuda } from "../../cbqs/page/remuda.js";
+import { storeClient } from "../../cbqs/page/store/client.js";
 import type { Item } from "../../cbqs/types.js";
 import { RemudaError } from "../../common/error.js";
 import { coverageAfter } from "../../documents/coverage.js";

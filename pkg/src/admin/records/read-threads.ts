@@ -1,8 +1,8 @@
 /** Finds the records that go with a message: its repeats, and its edits and reactions. Every one is verified. */
 import { authorError } from "../../cbqs/author-error.js";
-import { type Change, parseChange, type Target } from "../../cbqs/change.js";
-import { parseData, REFUSED_AUTHORSHIPS } from "../../cbqs/message.js";
-import type { Remuda } from "../../cbqs/remuda.js";
+import { type Change, parseChange, type Target } from "../../cbqs/messages/change.js";
+import { parseData, REFUSED_AUTHORSHIPS } from "../../cbqs/messages/message.js";
+import type { Remuda } from "../../cbqs/page/remuda.js";
 import type { Item, RecordItem, StandardRecordItem } from "../../cbqs/types.js";
 import { companionOf, isCompanion } from "../../common/companion.js";
 import { isEqual } from "./copy-lanes.js";

@@ -1,5 +1,5 @@
 /** Applies the restrictions of a record that a restore sets aside to the record that it chooses. */
-import { derivedNonce, laneId } from "../../access/lineage.js";
+import { derivedNonce, laneId } from "../../access/succession/lineage.js";
 import { laneNonce } from "../../yjs/lanes.js";
 import { copyOf } from "../owner/inherited-erasures.js";
 import { type Decisions, decisionsOf, obey, RULES, restrictionsOf } from "../state/decisions.js";

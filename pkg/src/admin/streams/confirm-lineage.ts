@@ -1,5 +1,5 @@
 /** The operator's answer when a lost state leaves a tenant's predecessors unknown. A stored document checks it. */
-import { derivedNonce, laneId } from "../../access/lineage.js";
+import { derivedNonce, laneId } from "../../access/succession/lineage.js";
 import { invalid, toId } from "../../common/arguments.js";
 import { laneNonce } from "../../yjs/lanes.js";
 import type { StreamRecord } from "../base/types.js";

@@ -1,9 +1,9 @@
 /** One stream, as its owner manages it. */
-import { inheritLanes } from "../../access/lineage.js";
-import { lineageOf } from "../../access/origin.js";
+import { inheritLanes } from "../../access/succession/lineage.js";
+import { lineageOf } from "../../access/succession/origin.js";
 import type { AccessAnswer } from "../../access/types.js";
-import { rightsOf } from "../../cbqs/access.js";
-import type { Remuda } from "../../cbqs/remuda.js";
+import { rightsOf } from "../../cbqs/page/access.js";
+import type { Remuda } from "../../cbqs/page/remuda.js";
 import type { Abortable } from "../../common/abort.js";
 import { abortable } from "../../common/abort.js";
 import { invalid } from "../../common/arguments.js";

@@ -1,5 +1,5 @@
 /** What a tenant's next stream gets from the last one: the owner's decisions and the signed redirection. */
-import { placeMapsMessage } from "../../access/place-map.js";
+import { placeMapsMessage } from "../../access/succession/place-map.js";
 import type { Redirection } from "../../access/types.js";
 import { invalid } from "../../common/arguments.js";
 import { keepsHistory } from "../base/config.js";

@@ -1,6 +1,6 @@
 /** Following the changes of all tenants. The provider names streams and lanes, and the owner's state says what they stand for. */
 
-import { derivedNonce, laneId } from "../../access/lineage.js";
+import { derivedNonce, laneId } from "../../access/succession/lineage.js";
 import { type Abortable, abortable } from "../../common/abort.js";
 import { invalid, isName, toOptions } from "../../common/arguments.js";
 import { pause } from "../../common/backoff.js";

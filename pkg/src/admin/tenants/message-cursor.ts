@@ -1,6 +1,6 @@
 /** The cursor of `StreamSet.messages`: a place in the log of changes, and the last handled position of each lane. */
-import { derivedNonce, laneId } from "../../access/lineage.js";
-import { UNKNOWN_PREFIX } from "../../cbqs/position.js";
+import { derivedNonce, laneId } from "../../access/succession/lineage.js";
+import { UNKNOWN_PREFIX } from "../../cbqs/messages/position.js";
 import { invalid } from "../../common/arguments.js";
 import { randomHex } from "../base/keys.js";
 import type { StoredStream } from "../state/standing.js";

@@ -4,8 +4,8 @@
  * A restore undoes the loop's answers, but not the cursor that its application has stored. The loop therefore also notes
  * its progress in each stream, after the answers. A backup has both, so its note says which messages are answered there.
  */
-import { prefixesOf } from "../../access/origin.js";
-import { isThrough } from "../../cbqs/position.js";
+import { prefixesOf } from "../../access/succession/origin.js";
+import { isThrough } from "../../cbqs/messages/position.js";
 import { mapParallel, SMALL_REQUESTS } from "../base/each.js";
 import { nullIfLost } from "../base/error.js";
 import { sha256Hex } from "../base/keys.js";

@@ -1,8 +1,8 @@
 /** Reads the new messages of one tenant with the owner's client. */
-import { laneId } from "../../access/lineage.js";
-import type { Message, Parse, Skipped } from "../../cbqs/message.js";
-import { isThrough, recordPosition } from "../../cbqs/position.js";
-import type { Remuda } from "../../cbqs/remuda.js";
+import { laneId } from "../../access/succession/lineage.js";
+import type { Message, Parse, Skipped } from "../../cbqs/messages/message.js";
+import { isThrough, recordPosition } from "../../cbqs/messages/position.js";
+import type { Remuda } from "../../cbqs/page/remuda.js";
 import type { GapItem } from "../../cbqs/types.js";
 import { abortable } from "../../common/abort.js";
 import { adminError } from "../base/error.js";

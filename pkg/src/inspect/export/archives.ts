@@ -1,6 +1,6 @@
 /** Exports the early edits of documents: those from before the period, and the snapshots and archives of expired ones. */
-import type { Remuda } from "../../cbqs/remuda.js";
-import { storeClient } from "../../cbqs/store/client.js";
+import type { Remuda } from "../../cbqs/page/remuda.js";
+import { storeClient } from "../../cbqs/page/store/client.js";
 import type { LaneHead } from "../../cbqs/store/types.js";
 import { isCompanion } from "../../common/companion.js";
 import { RemudaError } from "../../common/error.js";

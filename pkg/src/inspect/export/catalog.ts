@@ -1,6 +1,6 @@
 /** Remembers enough of each entry of a file to name the one that a comparison finds. */
 
-import { derivedNonce, laneId } from "../../access/lineage.js";
+import { derivedNonce, laneId } from "../../access/succession/lineage.js";
 import { companionOf, isCompanion } from "../../common/companion.js";
 import { bytesToHex } from "../../common/hex.js";
 import { keccak256 } from "../../common/keccak.js";

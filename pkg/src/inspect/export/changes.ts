@@ -1,7 +1,7 @@
 /** Reads the records of companion lanes as readers do, and finds the entry that each one changes (`spec/CONVERSATIONS.md`). */
-import { type Change, parseChange, type Target } from "../../cbqs/change.js";
-import { isAllowed } from "../../cbqs/conversation/changes.js";
-import { parseData } from "../../cbqs/message.js";
+import { type Change, parseChange, type Target } from "../../cbqs/messages/change.js";
+import { isAllowed } from "../../cbqs/messages/conversation/changes.js";
+import { parseData } from "../../cbqs/messages/message.js";
 import { companionOf, isCompanion } from "../../common/companion.js";
 import { type Content, contentOf, orNull } from "./content.js";
 import type { RecordEvent } from "./events.js";

@@ -1,5 +1,5 @@
 /** The parts of `spec/EXPORTS.md` that the page writes or checks. The others are in Rust. */
-import type { Copy, Terms } from "../../access/terms.js";
+import type { Copy, Terms } from "../../access/succession/terms.js";
 import { concatenate } from "../../common/concatenate.js";
 
 export const TAGS = { header: 1, manifest: 8, chunk: 9, certificate: 10, seal: 11 } as const;

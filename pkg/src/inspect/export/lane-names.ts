@@ -1,6 +1,6 @@
 /** The names from which the ids of lanes derive. Without this check, any empty lane could pass for the log. */
 
-import { derivedNonce, laneId } from "../../access/lineage.js";
+import { derivedNonce, laneId } from "../../access/succession/lineage.js";
 import type { Predecessor } from "../../access/types.js";
 import { isName } from "../../common/arguments.js";
 import { bytesToHex } from "../../common/hex.js";

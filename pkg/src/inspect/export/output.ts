@@ -1,9 +1,9 @@
 /** The frames of an export on their way to the caller, with the keys and the certificates that they need. */
 
-import { TERMS_REQUEST } from "../../access/terms.js";
+import { TERMS_REQUEST } from "../../access/succession/terms.js";
 import { certificateId, decodeEnvelope, MAX_LOOKUP, OWNER_ID, sign } from "../../authors/format.js";
 import type { SigningLayer } from "../../authors/signing.js";
-import type { Remuda } from "../../cbqs/remuda.js";
+import type { Remuda } from "../../cbqs/page/remuda.js";
 import { decompress } from "../../cbqs/store/compression.js";
 import { concatenate } from "../../common/concatenate.js";
 import { RemudaError } from "../../common/error.js";

@@ -1,7 +1,7 @@
 /** Requests range pages, snapshots and archived batches for an export. */
-import type { Remuda } from "../../cbqs/remuda.js";
+import type { Remuda } from "../../cbqs/page/remuda.js";
+import { post } from "../../cbqs/page/store/page-request.js";
 import { MAX_SNAPSHOT_BYTES, REFUSED } from "../../cbqs/store/http.js";
-import { post } from "../../cbqs/store/page-request.js";
 import { Backoff } from "../../common/backoff.js";
 import { RemudaError } from "../../common/error.js";
 import { requestedPauseMs } from "../../common/retry-after.js";

@@ -1,8 +1,8 @@
 /** Checks the options of an export, and turns them into its header. */
 
-import { termsOf } from "../../access/terms.js";
+import { termsOf } from "../../access/succession/terms.js";
 import type { Predecessor, Redirection } from "../../access/types.js";
-import type { Remuda } from "../../cbqs/remuda.js";
+import type { Remuda } from "../../cbqs/page/remuda.js";
 import { invalid, isName, toId, toOptions } from "../../common/arguments.js";
 import { RemudaError } from "../../common/error.js";
 import { describeRead, readNode } from "../../verify/chain-node.js";

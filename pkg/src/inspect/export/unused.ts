@@ -1,5 +1,5 @@
 /** A misspelt name would export as a verified lane without entries, and its auditor would not notice. */
-import type { Remuda } from "../../cbqs/remuda.js";
+import type { Remuda } from "../../cbqs/page/remuda.js";
 import { RemudaError } from "../../common/error.js";
 import { hasCode } from "../../common/failure.js";
 import { type LaneNames, shownLane } from "./lane-names.js";

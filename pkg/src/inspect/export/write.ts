@@ -1,6 +1,6 @@
 /** Writes an export. Every byte passes an audit before the caller gets it. */
-import type { Remuda } from "../../cbqs/remuda.js";
-import { historyWithheld } from "../../cbqs/store/replay.js";
+import type { Remuda } from "../../cbqs/page/remuda.js";
+import { historyWithheld } from "../../cbqs/page/store/replay.js";
 import { RemudaError } from "../../common/error.js";
 import { explain } from "../explain.js";
 import type { InspectModule } from "../inspect-glue.js";

@@ -1,8 +1,8 @@
 /** The functions of `remuda` in Node. They add the `storage` option to those of a browser. */
 
-import { type CallOnRows, callInWorker, countUnsent, signOut } from "../../access/sign-out.js";
+import { type CallOnRows, callInWorker, countUnsent, signOut } from "../../access/membership/sign-out.js";
 import type { AccessOptions } from "../../access/types.js";
-import type { Remuda } from "../../cbqs/remuda.js";
+import type { Remuda } from "../../cbqs/page/remuda.js";
 import type { ConnectOptions } from "../../cbqs/types.js";
 import type { ClientApi } from "../../client/api.js";
 import { clientApi } from "../../client/api.js";
