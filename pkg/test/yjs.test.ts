@@ -21,5 +21,5 @@ async function bundleOwnCode() {
 }
 
 test("`remuda/yjs` imports only the client, the presence relay and Yjs", async () => {
-  expect((await bundleOwnCode()).imports.filter((id) => !/^(access|cbqs|common|documents|first-reader|keys|runtime)\//.test(id)).sort()).toEqual(["presence/documents.js", "y-protocols/awareness", "yjs"]);
+  expect((await bundleOwnCode()).imports.filter((id) => !/^(access|cbqs|common|documents|first-reader|keys|runtime|unsent)\//.test(id)).sort()).toEqual(["presence/documents.js", "y-protocols/awareness", "yjs"]);
 });

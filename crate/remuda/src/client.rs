@@ -90,7 +90,7 @@ pub struct Client {
     pub(crate) owner_offset_ms: Cell<Option<i64>>,
     /// By the owner's last answer, only records from before this time can have expired.
     pub(crate) expired_before_ms: Cell<u64>,
-    /// Whether this tab has sent an append since the last check of the user's rights.
+    /// Whether this tab has sent an append, or stored one offline, since its last access request.
     #[doc(hidden)]
     pub has_written: Cell<bool>,
     pub(crate) session: SessionGate,

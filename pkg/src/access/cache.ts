@@ -5,6 +5,7 @@ import { transferKey } from "../keys/member-vault.js";
 import type { Table, UserStore } from "../keys/user-store.js";
 import type { Wrapped } from "../keys/wrapping.js";
 import { unwrap, wrap } from "../keys/wrapping.js";
+import { hasToken, type Token } from "./credential.js";
 import { HeldPages } from "./membership/held-pages.js";
 import type { AccessAnswer, FormerAnswer, SignIn } from "./types.js";
 
@@ -65,11 +66,16 @@ export class AccessCache {
   /**
    * Stores a removal or a deletion, so that it still holds at an offline start.
    * After a 401 for cookies, anybody may make the changes of such a start.
+   * After a 401 for the answer's own token, that token no longer confirms a start.
    */
-  async noteRefusal({ code, reason }: RemudaError, usesCookie: boolean): Promise<void> {
+  async noteRefusal({ code, reason }: RemudaError, usesCookie: boolean, token: Token): Promise<void> {
     if (reason === "forbidden") return this.#mark("refusal", "client/access-denied");
     if (code === "client/stream-deleted") return this.#mark("refusal", code);
-    if (reason === "signed-out" && usesCookie) return this.#mark("isSignedOut", true);
+    if (reason !== "signed-out") return;
+    if (usesCookie) return this.#mark("isSignedOut", true);
+    const current = await this.get("current");
+    if (current?.credential && (await hasToken(current, token)))
+      await this.put("current", { ...current, credential: ["", current.credential[1]] });
   }
 
   async #mark<Name extends keyof AccessAnswer>(name: Name, value: AccessAnswer[Name]): Promise<void> {

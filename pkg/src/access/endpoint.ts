@@ -3,7 +3,7 @@ import type { ReplyVerdict } from "../cbqs/access-rules.js";
 import { RemudaError } from "../common/error.js";
 import { isLoopback } from "../common/http.js";
 import { requestedPauseMs } from "../common/retry-after.js";
-import { credentialOf, hasToken } from "./credential.js";
+import { credentialOf, hasToken, type Token } from "./credential.js";
 import { accessDenied } from "./denial.js";
 import { issuedAtMs } from "./own-grant.js";
 import { placeOf, post, type Reply, redirectRefusal } from "./post.js";
@@ -20,7 +20,7 @@ export interface Endpoint {
   rules: Rules;
 }
 
-type OnToken = (token: string | null | undefined) => void;
+type OnToken = (token: Token) => void;
 
 /** The `cause` of an HTTP refusal. The endpoint names a signed-in user who is no member, or whom it has failed to serve. */
 export type Refusal = Response & { user?: string; deletedStream?: unknown };
@@ -79,8 +79,9 @@ export async function checkAccess(
   keys: object,
   timeoutMs: number,
   stored: AccessAnswer,
+  onToken: OnToken,
 ): Promise<Check> {
-  const { body } = await exchange(endpoint, { ...keys, isCheck: true }, timeoutMs, stored);
+  const { body } = await exchange(endpoint, { ...keys, isCheck: true }, timeoutMs, stored, onToken);
   if (typeof body?.isCurrent === "boolean") return { isCurrent: body.isCurrent, erasures: body.erasures };
   // An endpoint that calls `access` itself gives a whole answer.
   const answer = body as unknown as AccessAnswer;

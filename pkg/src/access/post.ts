@@ -6,6 +6,7 @@ import { describe } from "../common/common-error.js";
 import { RemudaError } from "../common/error.js";
 import { bearer, isRedirect, jsonObject, readBounded } from "../common/http.js";
 import { pacedFetch, type Send } from "../common/retry-after.js";
+import type { Token } from "./credential.js";
 import { accessDenied } from "./denial.js";
 import type { AccessOptions } from "./types.js";
 
@@ -14,8 +15,6 @@ const RECHECK_MS = 5_000;
 
 /** The `cause` of a refusal by a redirect whose target the page cannot read, such as one on another site. */
 export const HIDDEN_TARGET = "the target of the redirect is hidden";
-
-type Token = string | null | undefined;
 
 export interface Post {
   body: object;

@@ -42,6 +42,8 @@ export type ClientEvent =
   | { type: "forgotten"; entry: bigint }
   /** A tab has renewed the grant. A grant is no secret, because it needs its holder's key. */
   | { type: "grant"; grant: Uint8Array }
+  /** A 401 has paused this tab until its next grant. */
+  | { type: "grant-suspended" }
   /** Another tab has given a data key. This event goes only to the worker's own page. */
   | { type: "received-key"; dataKey: DataKey }
   /** A tab has changed held entries of the outbox. */

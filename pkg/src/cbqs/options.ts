@@ -30,6 +30,8 @@ export interface WorkerOptions extends ServiceOptions {
   certificate?: AuthorCertificate | undefined;
   /** Whether the client has had a worker before. It may then have missed a grant or a key. */
   isRestart?: boolean;
+  /** Whether the user's sign-in has ended since `grant` was issued. The worker then waits for another. */
+  isSuspended?: boolean;
   /** Whether the page listens to `batch` or `signed`. */
   wantsBatches?: boolean;
   /** Whether the page has started before the endpoint had confirmed its user. */

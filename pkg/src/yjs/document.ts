@@ -236,6 +236,7 @@ export class Document {
     if (this.isLoaded && contains(this.replica.doc, update)) return;
     const { row } = this.edits.addTyped(this.#marked(update), this.view?.clientID);
     this.hasEdited = true;
+    this.link?.stream.remuda.noteWrite();
     this.link?.journal.append([...this.storeDependencies(), row]);
     this.observer?.edited(row);
     this.edits.compact(() => this.#unverified());

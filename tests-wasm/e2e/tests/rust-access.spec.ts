@@ -158,6 +158,45 @@ test("a 401 pauses the page, and only the appends after it need a question", asy
   await shows(page, "first", "door code", "still here");
 });
 
+test("a page with a refused token stays paused while the endpoint is down", async ({ page, programs }) => {
+  const team = await visitBeforeOutage(programs, page, "alice");
+  team.portal = 0;
+  await put(await team.join("bob"), "door code");
+  await shows(page, "first", "door code");
+  team.decisions.alice = null;
+  expect(await open(page, team, { token: "alice" })).toBe("client/access-denied");
+  await put(await team.join("bob"), "new door code");
+  team.portal = 503;
+  expect(await open(page, team, { token: "alice" })).toBe("alice");
+  await queue(page, "still here");
+  await page.waitForTimeout(1_000);
+  await shows(page, "first", "door code");
+
+  team.portal = 0;
+  delete team.decisions.alice;
+  await goOnline(page);
+  await shows(page, "first", "door code", "new door code", "still here");
+});
+
+test("the endpoint hears of a start and of a write that its outage has hidden", async ({ page, programs }) => {
+  await page.clock.install();
+  const team = await visitBeforeOutage(programs, page, "alice");
+  const nextRequest = async (trigger: () => Promise<unknown>): Promise<unknown> => {
+    const [response] = await Promise.all([page.waitForResponse("**/access"), trigger()]);
+    await response.finished();
+    return response.request().postDataJSON().hasWritten;
+  };
+  const check = () => nextRequest(() => page.clock.fastForward(51_000));
+  expect(await check()).toBe(true);
+  team.portal = 0;
+  expect([await check(), await check()]).toEqual([true, false]);
+
+  team.portal = 503;
+  await open(page, team, { token: "alice" });
+  await reports(page, "client/access-unreachable");
+  expect(await nextRequest(() => goOnline(page))).toBe(true);
+});
+
 test("a page erases the messages of a lane that it does not read", async ({ page, context, programs }) => {
   const team = await startTeam(programs, context);
   const chat = await (await team.join("bob")).messages("chat", { through: "now" });

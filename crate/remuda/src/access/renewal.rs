@@ -125,6 +125,7 @@ impl Source {
     /// One request, with an `extra` field.
     pub(super) async fn ask(self: &Rc<Self>, purpose: Purpose, extra: Option<(&str, Value)>) -> Result<Answer, Failed> {
         let known = self.answer();
+        self.note_writes();
         let refused = match self.route.ask(Some(&known), true, extra, purpose.timeout_ms()).await {
             Ok(answer) => {
                 let input = Input::Answered(purpose, admit(&known.seat(), &answer.seat()));
@@ -138,10 +139,16 @@ impl Source {
     }
 
     async fn check_rights(self: &Rc<Self>) {
-        let has_written = self.link().client().is_ok_and(|client| client.has_written.take());
-        match self.route.check(&self.answer(), has_written).await {
+        self.note_writes();
+        match self.route.check(&self.answer()).await {
             Ok(checked) => self.notify(checked).await,
             Err(refused) => drop(self.fail(Purpose::Rights, refused).await),
+        }
+    }
+
+    fn note_writes(&self) {
+        if self.link().client().is_ok_and(|client| client.has_written.take()) {
+            self.route.note_activity();
         }
     }
 

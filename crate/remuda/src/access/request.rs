@@ -33,6 +33,8 @@ pub struct Route {
     sent_token: RefCell<Option<Token>>,
     /// The end of the pause that the endpoint has asked for.
     retry_at_ms: Cell<u64>,
+    /// Whether the user has started the client or has written, and the endpoint has not heard of it yet.
+    is_active: Cell<bool>,
 }
 
 /// The body of a reply that is no refusal, and the token that obtained it.
@@ -43,7 +45,12 @@ struct Accepted {
 
 impl Route {
     pub fn new(url: Url, keys: DeviceKeys, token: Option<Callback<(), String>>) -> Self {
-        Self { url, keys, token, sent_token: RefCell::default(), retry_at_ms: Cell::new(0) }
+        Self { url, keys, token, sent_token: RefCell::default(), retry_at_ms: Cell::new(0), is_active: Cell::new(true) }
+    }
+
+    /// Each request tells of the user's activity, until one reaches `authorize`.
+    pub fn note_activity(&self) {
+        self.is_active.set(true);
     }
 
     pub fn uses_token(&self) -> bool {
@@ -88,10 +95,9 @@ impl Route {
     }
 
     /// Asks whether the endpoint would give the rights and the number of erasure orders of `stored` again.
-    pub async fn check(&self, stored: &Answer, has_written: bool) -> Result<Input, Refused> {
+    pub async fn check(&self, stored: &Answer) -> Result<Input, Refused> {
         let mut fields = self.keys.request.clone();
         fields["isCheck"] = true.into();
-        fields["hasWritten"] = has_written.into();
         let Accepted { body, .. } = self.exchange(fields, Some(stored), Purpose::Rights.timeout_ms()).await?;
         let erasures = body["erasures"].as_u64().or_else(|| body["facts"]["erasures"].as_u64());
         let is_current = match body["isCurrent"].as_bool() {
@@ -129,8 +135,15 @@ impl Route {
         if let Some(token) = stored.and_then(|stored| stored.renewal_token.as_deref()) {
             fields["renewalToken"] = token.into();
         }
+        let is_active = self.is_active.get();
+        fields["hasWritten"] = is_active.into();
         let exchanged = within(timeout_ms, self.exchange_fields(&fields, stored)).await;
-        exchanged.ok_or_else(|| self.outage(HttpFault::Timeout))?
+        let outcome = exchanged.ok_or_else(|| self.outage(HttpFault::Timeout))?;
+        // An endpoint that names the user has run `authorize`, although it has failed afterwards.
+        if is_active && outcome.as_ref().err().is_none_or(|refused| refused.user.is_some()) {
+            self.is_active.set(false);
+        }
+        outcome
     }
 
     async fn exchange_fields(&self, fields: &Value, stored: Option<&Answer>) -> Result<Accepted, Refused> {

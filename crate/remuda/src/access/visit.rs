@@ -54,6 +54,7 @@ impl Visits<'_> {
 
     /// Stores a removal or a deletion, so that it still holds at an offline start.
     /// After a 401 for cookies, anybody may make the changes of such a start.
+    /// After a 401 for the answer's own token, that token no longer confirms a start.
     pub async fn note_refusal(self, refused: &Refused) -> Result<(), StoreError> {
         match refused.kind {
             Some(kind @ (Kind::Forbidden | Kind::Deleted)) => {
@@ -62,8 +63,20 @@ impl Visits<'_> {
             _ if refused.is_signed_out() && !self.route.uses_token() => {
                 self.change(|it| it["answer"]["device"]["isSignedOut"] = true.into()).await
             }
+            _ if refused.is_signed_out() => self.forget_token().await,
             _ => Ok(()),
         }
+    }
+
+    async fn forget_token(self) -> Result<(), StoreError> {
+        let Some(refused) = self.route.sent_token() else { return Ok(()) };
+        let forget = |note: &mut Value| {
+            let token = &mut note["answer"]["device"]["token"];
+            if *token == refused.to_json() {
+                token[0] = "".into();
+            }
+        };
+        self.change(forget).await
     }
 
     pub async fn note_loss_reported(self) -> Result<(), StoreError> {

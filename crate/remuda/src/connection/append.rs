@@ -9,7 +9,7 @@ use remuda_web::clock::now_ms;
 use remuda_wire::{Bytes, Bytes32};
 
 use super::{Remuda, Ticket};
-use crate::{random, too_large, Command, Failure};
+use crate::{random, too_large, Command, Connection, Failure};
 
 impl Remuda {
     /// Stores a record in the outbox. It is sent, also after a reload, until its outcome is known.
@@ -49,6 +49,10 @@ impl Remuda {
         let stored = self.store(append, order).await.map_err(|failure| self.ended().unwrap_or(failure));
         stored.inspect_err(|_| drop(progress.borrow_mut().tickets.remove(&client_message_id)))?;
         progress.borrow_mut().note_stored(client_message_id);
+        // The leading tab notices a write only when it sends it.
+        if self.status().connection != Connection::Open {
+            self.client().has_written.set(true);
+        }
         self.client().commands.send(Command::Enqueued);
         Ok(Ticket {
             remuda: self.clone(),

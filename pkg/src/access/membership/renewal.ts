@@ -22,7 +22,7 @@ import type { DataKey } from "../../cbqs/types.js";
 import { RemudaError } from "../../common/error.js";
 import { hexToBytes } from "../../common/hex.js";
 import type { AccessCache } from "../cache.js";
-import { type Check, hasFailedOther, retryAfterMs } from "../endpoint.js";
+import { type Check, hasFailedOther, refusedUser, retryAfterMs } from "../endpoint.js";
 import { isNotOlder } from "../first-rules.js";
 import { holderKeyOf } from "../own-grant.js";
 import { type Rules, rolledBack } from "../rules.js";
@@ -82,6 +82,8 @@ export class Renewal implements EndpointDriver<Exchange> {
   afterHalt: ((error: RemudaError) => Promise<void>) | undefined;
   /** Starts to hold the page's changes. It is set if the next person at this page could be another than its user. */
   startHold: (() => Promise<Confirmation>) | undefined;
+  /** Whether the user has started the client or has written, and the endpoint has not heard of it yet. */
+  isActive = false;
   #remuda!: Remuda;
   #membership!: Membership<Exchange>;
   /** The wait for the current renewal. */
@@ -191,6 +193,8 @@ export class Renewal implements EndpointDriver<Exchange> {
         // The renewal reports its own failure.
         return void Promise.allSettled([remuda.renew()]);
       case "Suspend":
+        // The worker may be replaced before it takes the call.
+        remuda.setup.options.isSuspended = true;
         return void port.call("suspendGrant", [output.isSet]).catch(report);
       case "Failing":
         return void port.call("setRenewalFailing", [output.isSet]).catch(report);
@@ -213,7 +217,8 @@ export class Renewal implements EndpointDriver<Exchange> {
       }
       case "Halt":
         this.#halting = this.#halt(exchange as Exchange, output.isSet);
-        return this.#halting;
+        // The next output ends the wait for a renewal, so this one must not fail.
+        return this.#halting.catch(report);
     }
   }
 
@@ -235,12 +240,11 @@ export class Renewal implements EndpointDriver<Exchange> {
     const known = this.answer;
     try {
       if (purpose === "Rights") {
-        const port: Port<"takeHasWritten"> = this.#remuda.port;
-        const { isCurrent, erasures } = await this.check(timeoutMs, await port.call("takeHasWritten", []));
+        const { isCurrent, erasures } = await this.#withActivity((hasWritten) => this.check(timeoutMs, hasWritten));
         const hasNewOrders = Number(erasures) > (this.answer.facts?.erasures ?? 0);
         await membership.run({ type: "Checked", isCurrent, hasNewOrders });
       } else {
-        exchange.answer = await this.request(timeoutMs, more);
+        exchange.answer = await this.#withActivity((hasWritten) => this.request(timeoutMs, { ...more, hasWritten }));
         await membership.run({ type: "Answered", purpose, known, answer: exchange.answer }, exchange);
       }
     } catch (thrown) {
@@ -256,6 +260,23 @@ export class Renewal implements EndpointDriver<Exchange> {
       await membership.run({ type: "Failed", purpose, ...fault }, exchange);
     }
     return exchange;
+  }
+
+  /** Each request tells of the user's activity, until one reaches `authorize`. */
+  async #withActivity<T>(request: (hasWritten: boolean) => Promise<T>): Promise<T> {
+    const remuda = this.#remuda;
+    const port: Port<"takeHasWritten"> = remuda.port;
+    const hasSent = !remuda.ended && (await port.call("takeHasWritten", []));
+    this.isActive ||= hasSent || remuda.hasWrittenOffline;
+    remuda.hasWrittenOffline = false;
+    const { isActive } = this;
+    const result = await request(isActive).catch((thrown: unknown) => {
+      // An endpoint that names the user has run `authorize`, although it has failed afterwards.
+      if (isActive && refusedUser(RemudaError.from(thrown)) !== undefined) this.isActive = false;
+      throw thrown;
+    });
+    if (isActive) this.isActive = false;
+    return result;
   }
 
   /** Has the leading tab, whose token may still work, repeat a request. */

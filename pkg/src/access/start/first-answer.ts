@@ -4,7 +4,7 @@ import { invalid } from "../../common/arguments.js";
 import { RemudaError } from "../../common/error.js";
 import { endsWithin } from "../../common/scheduling.js";
 import type { AccessCache } from "../cache.js";
-import { credentialOf, hasToken } from "../credential.js";
+import { credentialOf, hasToken, type Token } from "../credential.js";
 import { accessDenied } from "../denial.js";
 import { hasFailedOther, requestAccess, retryAfterMs, TIMEOUT_MS } from "../endpoint.js";
 import { admit } from "../first-rules.js";
@@ -22,8 +22,6 @@ export interface FirstAnswer {
   answer: AccessAnswer;
   plan: Extract<Plan, "endpoint" | "stored" | "stored-unconfirmed">;
 }
-
-type Token = string | null | undefined;
 
 /** Whose a cached answer is. With `user`, the application has said that any token is that user's. */
 async function ownership(
@@ -79,7 +77,7 @@ export async function firstAnswer(
     const stored = hasFailedOther(error, cached) ? null : await describe(cached, token, options);
     // The caller gets the refusal even if it cannot be stored.
     if (stored && stored.owner !== "foreign")
-      await Promise.allSettled([cache?.noteRefusal(error, usesCookie(options))]);
+      await Promise.allSettled([cache?.noteRefusal(error, usesCookie(options), token)]);
     const plan = planStart(replyOf(error), stored, unconfirmed);
     if (cached?.refusal && plan === "stored-refusal")
       throw cached.refusal === "client/access-denied"

@@ -8,6 +8,7 @@ import { RemudaError } from "../../common/error.js";
 import { hexToBytes } from "../../common/hex.js";
 import { isDurable } from "../../keys/user-store.js";
 import { AccessCache, oldestFirst, setLastUser } from "../cache.js";
+import type { Token } from "../credential.js";
 import { type Check, checkAccess, provesDeletion, requestAccess, TIMEOUT_MS } from "../endpoint.js";
 import { askInDialog } from "../membership/disputes.js";
 import { isSetAside, type ListedPage } from "../membership/held-pages.js";
@@ -86,6 +87,7 @@ export class Start {
       this.#cache,
       Boolean(options.token),
     );
+    this.#renewal.isActive = given.plan !== "endpoint";
     this.#renewal.afterHalt = (error) => this.#forgetIfDeleted(error);
     this.#offerFirstRead();
     this.#opening = this.#open();
@@ -130,9 +132,9 @@ export class Start {
     const isUnconfirmed = plan === "stored-unconfirmed" && (await this.#opening).session.hold?.isActive;
     // The stream's id and the member's tag let the endpoint tell a removed member from one who is not signed in.
     const body = { ...keys.publicKeys, renews: renewalTagOf(answer.grant), ...more };
-    const asking = requestAccess({ url, options, rules }, body, timeoutMs, this.#renewal.answer);
-    const fresh = await asking.catch(async (error) => {
-      await this.#noteRefusal(error);
+    const fresh = await this.#noteRefusal((onToken) =>
+      requestAccess({ url, options, rules }, body, timeoutMs, this.#renewal.answer, onToken),
+    ).catch(async (error) => {
       if (isUnconfirmed) await guard?.refused(error, last, true);
       throw error;
     });
@@ -145,17 +147,23 @@ export class Start {
   readonly #check = (timeoutMs: number, hasWritten: boolean): Promise<Check> => {
     const { url, keys, options } = this.opener;
     const body = { ...keys.publicKeys, hasWritten };
-    const checking = checkAccess({ url, options, rules: this.#rules }, body, timeoutMs, this.#renewal.answer);
-    return checking.catch(async (error) => {
-      await this.#noteRefusal(error);
-      throw error;
-    });
+    return this.#noteRefusal((onToken) =>
+      checkAccess({ url, options, rules: this.#rules }, body, timeoutMs, this.#renewal.answer, onToken),
+    );
   };
 
-  async #noteRefusal(error: RemudaError): Promise<void> {
-    const hasCookie = usesCookie(this.#options);
-    if (hasCookie && error.reason === "signed-out") this.#renewal.answer.isSignedOut = true;
-    await this.#cache?.noteRefusal(error, hasCookie).catch(this.#report);
+  /** Makes a request, and stores its refusal for later starts. */
+  #noteRefusal<T>(request: (onToken: (token: Token) => void) => Promise<T>): Promise<T> {
+    let token: Token;
+    const asking = request((sent) => {
+      token = sent;
+    });
+    return asking.catch(async (error: RemudaError) => {
+      const hasCookie = usesCookie(this.#options);
+      if (hasCookie && error.reason === "signed-out") this.#renewal.answer.isSignedOut = true;
+      await this.#cache?.noteRefusal(error, hasCookie, token).catch(this.#report);
+      throw error;
+    });
   }
 
   async #forgetIfDeleted(error: RemudaError): Promise<void> {

@@ -167,6 +167,8 @@ export class Remuda extends Requests<RemudaEvents> implements AsyncDisposable {
   /** @internal Features add their own kinds of work. */
   readonly unsent: UnsentWork = new UnsentWork(() => this.#protectUnsent());
   readonly #appends = new UnsentAppends();
+  /** @internal Whether the user has written while nothing could be sent. The leading tab notices all other writes. */
+  hasWrittenOffline = false;
   /** Present once `close()` has begun to send the unsent work. */
   #draining: Promise<void> | undefined;
 
@@ -434,7 +436,13 @@ export class Remuda extends Requests<RemudaEvents> implements AsyncDisposable {
     if (this.#draining) throw RemudaError.client("client/closed");
     const ticket = await this.#appends.track(() => this.#append(record, options.signal, true));
     this.unsent.changed();
+    this.noteWrite();
     return ticket;
+  }
+
+  /** @internal The user has made an append or an edit. */
+  noteWrite(): void {
+    this.hasWrittenOffline = this.#status.connection !== "open";
   }
 
   /** @internal As `append`, for a copy of work that its feature counts as unsent. */
@@ -626,7 +634,11 @@ export class Remuda extends Requests<RemudaEvents> implements AsyncDisposable {
         return;
       case "grant":
         this.session.grant = event.grant;
+        this.setup.options.isSuspended = false;
         this.dispatchEvent(new CustomEvent(event.type));
+        return;
+      case "grant-suspended":
+        this.setup.options.isSuspended = true;
         return;
       case "received-key":
         this.session.addDataKey(event.dataKey);
@@ -699,6 +711,7 @@ export class Remuda extends Requests<RemudaEvents> implements AsyncDisposable {
 
   #setStatus(status: Status): void {
     this.#status = status;
+    if (status.connection === "open") this.hasWrittenOffline = false;
     this.statuses.update(status);
     this.#protectUnsent();
     this.#emit("status", status);

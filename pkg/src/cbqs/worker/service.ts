@@ -111,6 +111,7 @@ export class StreamService implements Service {
   #wantsBatches: boolean | undefined;
   /** The latest grant, once it has replaced the one that this worker opened with. */
   #grant: Uint8Array | undefined;
+  #isSuspended = false;
   #hasMissedAccess: boolean | undefined;
   #isClosed = false;
 
@@ -125,6 +126,7 @@ export class StreamService implements Service {
     this.#environment = environment;
     this.#hasKey = Boolean(options.key);
     this.#hasMissedAccess = options.isRestart;
+    if (options.isSuspended) this.#suspend();
     if (options.wantsBatches) this.wantBatches();
     this.#sharedStatus = new SharedStatus(context);
     this.#status = { ...UNKNOWN, storage: isDurable(options) ? "ready" : "memory" };
@@ -210,7 +212,7 @@ export class StreamService implements Service {
         await this.dataKeys.received;
         return this.#takeGrant(message.grant);
       case "grant-suspended":
-        return this.client.suspendGrant();
+        return this.suspendGrant(false);
       case "access-wanted":
         return isLeader ? this.shareAccess() : undefined;
       case "committed":
@@ -308,13 +310,24 @@ export class StreamService implements Service {
 
   /** All tabs have the same cookies, so a 401 for them pauses every tab. */
   suspendGrant(isForAllTabs: boolean): void {
-    this.client.suspendGrant();
+    this.#suspend();
+    this.context.emit({ type: "grant-suspended" });
     if (isForAllTabs) this.context.broadcast({ type: "grant-suspended" } satisfies TabMessage);
   }
 
-  announceGrant(grant: Uint8Array): void {
+  #suspend(): void {
+    this.#isSuspended = true;
+    this.client.suspendGrant();
+  }
+
+  #noteGrant(grant: Uint8Array): void {
     this.#grant = grant;
+    this.#isSuspended = false;
     this.context.emit({ type: "grant", grant });
+  }
+
+  announceGrant(grant: Uint8Array): void {
+    this.#noteGrant(grant);
     this.context.broadcast({ type: "grant", grant } satisfies TabMessage);
   }
 
@@ -322,14 +335,14 @@ export class StreamService implements Service {
   async shareAccess(first?: Uint8Array): Promise<void> {
     await this.dataKeys.shareAll();
     const grant = this.#grant ?? first;
-    if (grant) this.announceGrant(grant);
+    // A tab that gets a grant ends its pause.
+    if (grant && !this.#isSuspended) this.announceGrant(grant);
   }
 
   #takeGrant(grant: Uint8Array): void {
     try {
       this.client.offerGrant(grant);
-      this.#grant = grant;
-      this.context.emit({ type: "grant", grant });
+      this.#noteGrant(grant);
     } catch (thrown) {
       // A tab with another holder key retains its own grant.
       if (WorkerError.from(thrown).code !== "client/holder-mismatch") throw thrown;
