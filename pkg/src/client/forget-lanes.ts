@@ -15,8 +15,14 @@ import { inCurrentLanes } from "../unsent/carry.js";
 import { editedLanes } from "../unsent/edits.js";
 import { discardWork, type ListedWork, listWork } from "../unsent/index.js";
 
+const turns = new WeakMap<Remuda, ReturnType<typeof limited>>();
+
 /** An order often arrives twice at once, in its lane and in the list. Its losses are then reported once. */
-const inTurn = limited(1);
+function inTurn<T>(remuda: Remuda, task: () => Promise<T>): Promise<T> {
+  const turn = turns.get(remuda) ?? limited(1);
+  turns.set(remuda, turn);
+  return turn(task);
+}
 
 /** For orders that have come in their lanes. A reader meets those again at each start. */
 export async function takeOrders(remuda: Remuda, orders: VerifiedOrder[]): Promise<void> {
@@ -30,7 +36,7 @@ export async function forget(remuda: Remuda, orders: VerifiedOrder[]): Promise<b
   const ordered = new Set(orders.filter(({ isWholeLane }) => isWholeLane).map(({ lane }) => lane));
   const hashes = new Set(orders.flatMap(({ files }) => files));
   if (ordered.size + hashes.size === 0) return true;
-  const lanes = await inTurn(() => withWork(remuda, (work) => forgetWork(remuda, work, ordered, hashes)));
+  const lanes = await inTurn(remuda, () => withWork(remuda, (work) => forgetWork(remuda, work, ordered, hashes)));
   const fileLanes = fileLanesOf(remuda, lanes);
   if (fileLanes.size + hashes.size > 0) await forgetFiles(remuda, hashes, fileLanes);
   if (lanes.size > 0) await dismissAll(remuda, lanes);
