@@ -18,11 +18,11 @@ async function scripts(...entries: string[]): Promise<number> {
 
 const wasm = (path: string) => gzipped(readFileSync(at(`../generated/${path}_bg.wasm`)));
 
-test("a page with a document, authors and presence downloads at most 900 kB of the package", async () => {
+test("a page with a document, authors and presence downloads at most 840 kB of the package", async () => {
   const worker = gzipped(readFileSync(at("../dist/worker.js")));
   const bytes = (await scripts("index", "yjs", "presence")) + worker + wasm("client/remuda_client") + wasm("reader/remuda_reader");
   console.info(`A page with a document, authors and presence: ${bytes} bytes gzipped`);
-  expect(bytes).toBeLessThanOrEqual(900_000);
+  expect(bytes).toBeLessThanOrEqual(840_000);
 });
 
 const FIRST_PAGE = `import * as Y from "yjs";
