@@ -194,7 +194,7 @@ export class Renewal implements EndpointDriver<Exchange> {
         return void Promise.allSettled([remuda.renew()]);
       case "Suspend":
         // The worker may be replaced before it takes the call.
-        remuda.setup.options.isSuspended = true;
+        remuda.session.setSuspended(true);
         return void port.call("suspendGrant", [output.isSet]).catch(report);
       case "Failing":
         return void port.call("setRenewalFailing", [output.isSet]).catch(report);

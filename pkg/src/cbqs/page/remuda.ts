@@ -634,11 +634,11 @@ export class Remuda extends Requests<RemudaEvents> implements AsyncDisposable {
         return;
       case "grant":
         this.session.grant = event.grant;
-        this.setup.options.isSuspended = false;
+        this.session.setSuspended(false);
         this.dispatchEvent(new CustomEvent(event.type));
         return;
       case "grant-suspended":
-        this.setup.options.isSuspended = true;
+        this.session.setSuspended(true);
         return;
       case "received-key":
         this.session.addDataKey(event.dataKey);

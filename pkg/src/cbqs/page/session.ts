@@ -265,6 +265,11 @@ export class Session {
     this.options.grant = grant;
   }
 
+  /** Whether the next worker waits for another grant, because a 401 has paused the client. */
+  setSuspended(isSuspended: boolean): void {
+    this.options.isSuspended = isSuspended;
+  }
+
   /** The keys that the endpoint, the application or another tab gave. Null on a stream that was opened without any. */
   get dataKeys(): readonly DataKey[] | null {
     return this.options.dataKeys;
