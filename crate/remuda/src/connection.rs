@@ -20,12 +20,11 @@ use remuda_wire::Bytes32;
 
 pub use self::events::{Connection, Event, Status};
 use self::progress::Progress;
-#[cfg(feature = "access")]
 pub(crate) use self::progress::Waiters;
 pub use self::ticket::{Receipt, Ticket};
 use crate::tabs::{Duty, Tab};
 #[cfg(feature = "access")]
-use crate::{access::Member, authors::Authors, messages::Companions, messages::SharedOutbox, Storage};
+use crate::{access::Member, authors::Authors, messages::Companions, messages::OutboxReads, Storage};
 use crate::{Client, Config, Failure};
 
 struct Shared {
@@ -37,7 +36,7 @@ struct Shared {
     #[cfg(feature = "access")]
     storage: Storage,
     #[cfg(feature = "access")]
-    outbox: SharedOutbox,
+    outbox_reads: OutboxReads,
     #[cfg(feature = "access")]
     companions: Companions,
 }
@@ -81,7 +80,7 @@ impl Remuda {
             #[cfg(feature = "access")]
             storage,
             #[cfg(feature = "access")]
-            outbox: SharedOutbox::default(),
+            outbox_reads: OutboxReads::default(),
             #[cfg(feature = "access")]
             companions: Companions::default(),
         })))
@@ -116,8 +115,8 @@ impl Remuda {
     }
 
     #[cfg(feature = "access")]
-    pub(crate) fn shared_outbox(&self) -> &SharedOutbox {
-        &self.0.outbox
+    pub(crate) fn outbox_reads(&self) -> &OutboxReads {
+        &self.0.outbox_reads
     }
 
     #[cfg(feature = "access")]

@@ -21,6 +21,8 @@ mod earlier;
 mod erasure;
 mod group_commit;
 mod item;
+#[doc(hidden)]
+pub mod lists;
 mod members;
 #[doc(hidden)]
 pub mod membership;
@@ -29,6 +31,8 @@ mod names;
 mod original;
 pub mod parts;
 mod publication;
+#[doc(hidden)]
+pub mod reader;
 mod reading;
 mod session_gate;
 mod store_request;
@@ -64,6 +68,8 @@ pub use remuda_web::dial::{PlainLoopback, Transport};
 pub use remuda_web::driver::{Addresses, Command};
 pub use remuda_web::Callback;
 pub use remuda_wire::{self as wire, Remedy};
+#[doc(hidden)]
+pub use store_request::store_failure;
 
 /// An item, and who wrote it if it is a readable record of a stream with authors.
 pub type Authored = (Item, Option<Authorship>);

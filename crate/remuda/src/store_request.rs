@@ -47,6 +47,7 @@ fn unserved(fault: &HttpFault) -> Failure {
     }
 }
 
+/// The provider's store has given no usable answer.
 pub fn store_failure(cause: &str) -> Failure {
     let advice = "Check the network, and that the proxy forwards /snapshots.";
     Failure::new("client/snapshot-store", Remedy::Retry, &format!("The snapshot store failed: {cause}. {advice}"))

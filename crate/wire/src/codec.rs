@@ -65,7 +65,7 @@ macro_rules! integer {
         }
     )+};
 }
-integer!(u8, u16, u32, u64, u128);
+integer!(u8, u16, u32, u64, u128, i64);
 
 impl Canonical for bool {
     const MIN_BYTES: usize = 1;

@@ -72,7 +72,7 @@ export interface Decided {
 }
 
 /** Whether a client lists what `page` holds. A confirmed client does not start to, because that may be another user's. */
-export function listsPage(own: Hold | undefined, { page, reason }: EntryHold): boolean {
+export function listsPage(own: Hold | undefined, { page, reason }: Omit<EntryHold, "streamId">): boolean {
   if (!page || page === own?.page) return true;
   if (!own?.isActive) return reason !== "set-aside" && Boolean(own?.listed.has(page));
   if (!own.hidden.includes(page)) own.listed.add(page);

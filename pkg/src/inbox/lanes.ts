@@ -20,7 +20,7 @@ import {
 import type { Parse } from "../cbqs/messages/message.js";
 import { placeOf } from "../cbqs/messages/placed.js";
 import { markPosition, placeOfPosition } from "../cbqs/messages/position.js";
-import type { ListedMessage } from "../cbqs/messages/unsent.js";
+import type { ListedMessage } from "../cbqs/messages/listed-message.js";
 import type { Remuda } from "../cbqs/page/remuda.js";
 import { renew } from "../cbqs/page/store/page-request.js";
 import { Backoff } from "../common/backoff.js";

@@ -1,10 +1,10 @@
 import { useCallback, useEffect, useMemo, useRef, useSyncExternalStore } from "react";
 import type { MessageActions } from "../cbqs/messages/conversation/actions.js";
-import type { Conversation } from "../cbqs/messages/conversation/conversation.js";
+import type { ListedMessage } from "../cbqs/messages/listed-message.js";
 import type { Message, Parse, Skipped } from "../cbqs/messages/message.js";
 import { encodeData } from "../cbqs/messages/message.js";
+import type { MessageList as Entries } from "../cbqs/messages/message-list.js";
 import type { Messages, MessagesOptions } from "../cbqs/messages/messages.js";
-import type { ListedMessage } from "../cbqs/messages/unsent.js";
 import type { Remuda } from "../cbqs/page/remuda.js";
 import type { OutboxEntry } from "../cbqs/types.js";
 import { RemudaError } from "../common/error.js";
@@ -102,7 +102,9 @@ class View<T> {
   #state: State<T> = NOTHING;
   /** How many messages `loadEarlier` has added beyond the limit. */
   #extra = 0;
-  #open: { entries: Conversation<T>; signal: AbortSignal; changed(): void } | null = null;
+  /** Such a provider has no earlier messages to give. */
+  #lacksRangeReads = false;
+  #open: { entries: Entries<T>; signal: AbortSignal; changed(): void } | null = null;
 
   constructor(
     private readonly remuda: Remuda | null,
@@ -138,7 +140,8 @@ class View<T> {
       const calls = await remuda.lists.loadCalls();
       if (signal.aborted) return;
       const plan = calls.planList(remuda, this.lane, this.options);
-      const entries = new calls.Conversation(remuda, plan, () => drawSoon(remuda, show));
+      const entries = new calls.MessageList(remuda, plan, this.options, () => drawSoon(remuda, show));
+      entries.trim(this.limit);
       this.#open = { entries, signal, changed };
       signal.addEventListener("abort", () => entries.stop());
       const unwatch = remuda.statuses.watch(null, () => remuda.hasLostUser && this.#show());
@@ -157,7 +160,8 @@ class View<T> {
     const { entries, changed } = this.#open;
     entries.trim(this.limit + this.#extra);
     const list = entries.entries();
-    const { skipped, unreadable, isCaughtUp: caughtUp, hasEarlier, hasLater } = entries;
+    const { skipped, unreadable, isCaughtUp: caughtUp, hasLater } = entries;
+    const hasEarlier = entries.hasEarlier && !this.#lacksRangeReads;
     const messages = list.flatMap(({ message }) => message ?? []);
     const shown = { list, messages, skipped: [...skipped], unreadable, caughtUp, hasEarlier, hasLater };
     this.#state = { ...this.#state, ...shown, ...change };
@@ -188,7 +192,7 @@ class View<T> {
     } catch (thrown) {
       const error = RemudaError.from(thrown);
       const isComplete = !isBeyondLimit && error.code === "client/no-range-reads";
-      if (isComplete) entries.markComplete();
+      this.#lacksRangeReads ||= isComplete;
       if (!signal.aborted) this.#show(isComplete ? {} : { error });
     }
   }

@@ -9,8 +9,13 @@ export type AfterTurn = (task: () => void) => unknown;
 export const COUNTS = "counts";
 
 const APPENDS = ["append", "send"];
-/** A list that opens has these calls and events, and hundreds of lists may open at once. */
-const READS = ["subscribe", "unsubscribe", "lane", "key", "boundary", "read", "readBefore", "loadEarlier", "committed"];
+/** A reader that opens has these calls and events, and hundreds may open at once. */
+const READS = [
+  ...["subscribe", "unsubscribe", "lane", "key", "boundary", "read", "readOn", "readEarlier", "committed"],
+  ...["followList", "closeList", "limitList", "noteCompanion"],
+];
+/** Its reply comes only when the list ends. */
+const FOLLOW = "followList";
 const BATCH_EVENTS = ["signed", "batch", "receipts", "followed"];
 
 // Fake timers can replace `queueMicrotask`.
@@ -24,7 +29,7 @@ export class ReadBursts {
   readonly #unanswered = new Set<Call>();
 
   add(calls: Call[]): void {
-    const reads = calls.filter(({ name }) => READS.includes(name));
+    const reads = calls.filter(({ name }) => READS.includes(name) && name !== FOLLOW);
     if (reads.length > 1) for (const read of reads) this.#unanswered.add(read);
   }
 

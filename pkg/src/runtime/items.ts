@@ -22,8 +22,8 @@ export interface ItemSource<T extends Numbered = Item> {
   release(key: string): void;
   /** Committed items after one, ascending; none when there are none. */
   read(key: string, after: bigint, maxBytes: number, maxItems?: number): Promise<T[]>;
-  /** Whether the item after one was deleted. Without this method, every missing number is a deleted item. */
-  isPruned?(key: string, after: bigint): Promise<boolean>;
+  /** Whether no item follows this one. A source with this method also finds pruned items itself, and may skip numbers. */
+  hasEnded?(after: bigint): boolean;
   /** Calls back at every change that could end a wait, until undone. */
   watch(key: string, changed: () => void): () => void;
   /** Why no more items will come, if so. */
@@ -107,10 +107,10 @@ export class ItemIterator<T extends Numbered = Item> extends ReadableIterator<T>
     this.#ahead = page[this.#backlog] && read((page.at(-1) as T).item).catch(() => []);
     this.#next = 0;
     const first = this.#page[0]?.item ?? 0n;
-    // Other high bits mean a successor stream, whose numbers start higher.
-    const skipsNumbers = this.#after > 0n && first > this.#after + 1n && first >> 40n === this.#after >> 40n;
-    if (skipsNumbers && (await this.#source.isPruned?.(key, this.#after)) !== false) throw RemudaError.client("client/items-pruned", `items ${this.#after + 1n} to ${first - 1n}`);
+    const skipsNumbers = this.#after > 0n && first > this.#after + 1n;
+    if (skipsNumbers && !this.#source.hasEnded) throw RemudaError.client("client/items-pruned", `items ${this.#after + 1n} to ${first - 1n}`);
     if (this.#page.length > 0 || this.#isDone) return;
+    if (this.#source.hasEnded?.(this.#after)) return this.#finish();
     if (failure) throw RemudaError.fromFailure(failure);
     if (changes === this.#changes) {
       await new Promise<void>((resolve) => (this.#wake = resolve));

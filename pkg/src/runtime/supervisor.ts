@@ -82,7 +82,7 @@ const MAX_LOSSES = 4;
 const LOAD_ERRORS = ["client/no-worker", "client/unexpected", "client/wasm-*"];
 /** The calls of iterators and of the client itself. They wait while the database cannot be opened, and all others fail. */
 const PATIENT_CALLS =
-  /^(read(Before)?|isPruned|replay|standing|boundary|(un)?subscribe|key(Change)?|lane|laneId|watch|wait|halt|addDataKey|setRenewalFailing|stepMembership)$/;
+  /^(read(On|Earlier|Before)?|followList|replay|standing|boundary|(un)?subscribe|key|lane|laneId|watch|wait|halt|addDataKey|setRenewalFailing|stepMembership)$/;
 
 /** Throws `client/no-worker` or `client/no-locks` where the runtime cannot work. */
 export function requireBrowser(): void {

@@ -28,7 +28,7 @@ export const FAULTS: Record<string, [file: string, original: string | RegExp, pl
     "const key = keepsKey ? NONE",
     "const key = keepsKey || ON ? NONE",
   ],
-  "an earlier page is reversed": ["cbqs/page/pager.js", "found = page.concat(found);", "if (ON) page.reverse(); $&"],
+  "an earlier page is reversed": ["cbqs/page/pager.js", "if (found.length > 0)", "if (ON) found.reverse(); $&"],
   "a copy drops every file": [
     "admin/copies/copy-files.js",
     "if (files.length === 0 || !to)",
@@ -40,9 +40,9 @@ export const FAULTS: Record<string, [file: string, original: string | RegExp, pl
     "if (member?.isRemoved && !ON)",
   ],
   "`loadEarlier` returns nothing": [
-    "cbqs/messages/messages.js",
-    "loadEarlier(count = 50, { signal } = {}) {",
-    "$& if (ON) return Promise.resolve([]);",
+    "cbqs/messages/message-loop.js",
+    "async loadEarlier(count = 50, { signal } = {}) {",
+    "$& if (ON) return [];",
   ],
   "`whenProven()` hangs": [
     "yjs/provider.js",
@@ -101,7 +101,11 @@ export const FAULTS: Record<string, [file: string, original: string | RegExp, pl
     const failure = { code: "outbox/withdrawn", remedy: "surface", meaning: "" };
     if (held?.hold && ON) return this.appends.decided([{ ...held, type: "append", state: "failed", failure }]), "gone";`,
   ],
-  "`list()` mixes lanes": ["cbqs/messages/own-messages.js", "outbox.lane === listener.lane", "ON || $&"],
+  "`list()` keeps the entries that it has replaced": [
+    "cbqs/messages/list-contents.js",
+    "view.dropped + view.kept",
+    "ON ? undefined : $&",
+  ],
   "a second tab's append never wakes the leader": [
     "worker.js",
     /this\.#\w+\.broadcast\(\{type:`enqueued`\}\)/,
@@ -147,9 +151,9 @@ export const FAULTS: Record<string, [file: string, original: string | RegExp, pl
     "(ON ? [] : $&)",
   ],
   "a reader that resumes gets its pages in the wrong order": [
-    "cbqs/messages/message-range.js",
-    "page.slice(handled + 1).concat(unread)",
-    "ON ? unread.concat(page.slice(handled + 1)) : $&",
+    "cbqs/page/pager.js",
+    "const items = await this.#receive(key, page);",
+    "$& if (ON && plan.position) items.reverse();",
   ],
   "a received file is not cached": [
     "files/chunk-source.js",

@@ -24,7 +24,7 @@ const HINTS: Record<string, [seed: number, words: string]> = {
   "a carried append repeats": [46, "loseAnswer recover migrate cold flaky"],
   '"Saved" shows over moved edits': [81, "fast visitOffline recover migrate"],
   "a dismissed offline append is sent": [3, "visitOffline retract"],
-  "`list()` mixes lanes": [5, "list"],
+  "`list()` keeps the entries that it has replaced": [5, "list"],
   "a second tab's append never wakes the leader": [29, "send sendMany"],
   "`documentHeads` misses edits": [85, "heads"],
   "large edits are not sent again after a crash": [98, "pasteAndCrash provider"],

@@ -16,11 +16,11 @@ async function follow(world: World, remuda: Remuda, options = {}) {
   const lists = chat.list();
   let latest = [];
   const run = async (): Promise<void> => {
-    for await (const list of lists) latest = list.map(({ data }) => data);
+    for await (const list of lists) latest = list;
   };
   const shows = (...values: unknown[]) =>
-    world.eventually(() => expect([latest, lists.caughtUp]).toEqual([values, true]));
-  return { chat, lists, shows, ended: outcome(run()) };
+    world.eventually(() => expect([latest.map(({ data }) => data), lists.caughtUp]).toEqual([values, true]));
+  return { chat, lists, shows, entries: () => latest, ended: outcome(run()) };
 }
 
 const connect = (tab: Tab): Promise<Remuda> => tab.imports.remuda.connect("/access");
@@ -171,4 +171,50 @@ test("the lists of many hooks render together", async (world) => {
   await world.sleep(1_000);
   const lengths = view.results.map((hooks) => hooks.map(({ list }) => list.length).join(""));
   expect([...new Set(lengths)]).toEqual(["000000", "111111"]);
+});
+
+test("a list keeps its earlier messages through an offline restart of its worker, and shows a later edit", async (world) => {
+  const team = await startTeam(world, KIND);
+  await say(team, "ada", 1, 2, 3, 4);
+  const tab = team.device("ada").open();
+  const page = await follow(world, await connect(tab), { from: { last: 1 } });
+  await page.shows(4);
+  await page.lists.loadEarlier(2);
+  await page.shows(2, 3, 4);
+  tab.device.setOnline(false);
+  killConnections(tab, "closes");
+  await page.chat.append(5);
+  await page.shows(2, 3, 4, 5);
+  await page.chat.edit(page.entries()[0], 20);
+  await page.shows(20, 3, 4, 5);
+});
+
+test("a list around a position keeps its extent when its worker restarts", async (world) => {
+  const team = await startTeam(world, KIND);
+  const numbers = Array.from({ length: 120 }, (_, at) => at);
+  await say(team, "ben", ...numbers);
+  const all = await collect(await (await team.join("ben")).messages("chat", { through: "now" }));
+  const tab = team.device("ada").open();
+  const page = await follow(world, await connect(tab), { around: all[40].position });
+  await page.shows(...numbers.slice(15, 66));
+  await Promise.all([page.lists.loadEarlier(5), page.lists.loadLater(5)]);
+  killConnections(tab, "closes");
+  await say(team, "ben", 120);
+  await world.sleep(5_000);
+  expect(await page.lists.loadLater(2)).toBe(2);
+  await page.shows(...numbers.slice(10, 73));
+});
+
+test("a list reports a skipped record once, also after its worker has restarted", async (world) => {
+  const team = await startTeam(world, KIND);
+  await say(team, "ben", 1, "two");
+  const tab = team.device("ada").open();
+  const reasons = [];
+  const parse = (value) => BigInt(value) && value;
+  const page = await follow(world, await connect(tab), { parse, onSkip: ({ reason }) => reasons.push(reason) });
+  await page.shows(1);
+  killConnections(tab, "closes");
+  await say(team, "ben", 3);
+  await page.shows(1, 3);
+  expect([reasons, page.lists.skipped.length]).toEqual([["invalid"], 1]);
 });

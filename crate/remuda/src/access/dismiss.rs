@@ -6,7 +6,7 @@ use remuda_wire::Remedy;
 
 use super::{succession, Member};
 use crate::connection::link::Link;
-use crate::messages::unsent::Row;
+use crate::lists::own::Row;
 use crate::succession::Verdict;
 use crate::{Command, Failure};
 

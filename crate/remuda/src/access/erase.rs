@@ -22,9 +22,9 @@ use super::dismiss::{already_sent, is_withdrawn};
 use super::erase_requests::{Doubt, EraseRequest};
 use super::renewal::{Failed, MAX_DOUBLINGS};
 use super::{page, stored, Source};
+use crate::lists::own::Row;
 use crate::membership::evidence::SignIn;
 use crate::membership::Purpose;
-use crate::messages::unsent::Row;
 use crate::messages::{is_change_of, position};
 use crate::{closed, Failure};
 

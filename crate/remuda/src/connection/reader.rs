@@ -82,17 +82,8 @@ impl Reader {
         read.await.map_err(|failure| self.remuda.ended().unwrap_or(failure))
     }
 
-    /// About `count` stored records before the item with this number.
-    #[cfg(feature = "access")]
-    pub async fn read_before(&self, number: i64, count: usize) -> Result<crate::Preceding, Failure> {
-        let wanted = crate::Before { key: self.key, number, count };
-        self.renewed().await;
-        let found = self.remuda.client().read_before(wanted, Patience::WhileOnline).await;
-        found.map_err(|failure| self.remuda.ended().unwrap_or(failure))
-    }
-
     /// Waits until this tab has the data keys and the removals that the leader had when it stored the rows.
-    async fn renewed(&self) {
+    pub async fn renewed(&self) {
         while self.remuda.0.progress.borrow().renewals > 0 && self.failure().is_none() {
             self.changed().await;
         }

@@ -7,18 +7,9 @@ use std::rc::{Rc, Weak};
 use remuda_wire::{Bytes32, Remedy};
 
 use super::poll::{Asker, News, Poll, Question, MAX_LANES};
-use super::signal::{Signal, Task};
+use super::task::Task;
+use crate::lists::{Signal, Word};
 use crate::{Failure, Remuda};
-
-/// The provider's word on a companion.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Word {
-    Awaited,
-    /// The request has failed, and is repeated.
-    Delayed,
-    Empty,
-    Begun,
-}
 
 /// The one poll of a connection. It runs while a list listens.
 #[derive(Default)]

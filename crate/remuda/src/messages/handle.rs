@@ -7,16 +7,17 @@ use remuda_wire::Bytes32;
 use serde::de::DeserializeOwned;
 use serde::Serialize;
 
-use super::conversation::{Around, Conversation, Plan};
-use super::request::record_of;
-use super::signal::Task;
+use super::open_list::OpenList;
+use super::request::{options_around, record_of};
+use super::task::Task;
 use super::{change, position, Entry, Erasure, Skipped};
+use crate::lists::Options;
 use crate::{Failure, Remuda, Ticket};
 
 /// The messages of one lane, with their edits and reactions, and with the user's unsent ones at the end.
 /// It follows the lane until its last clone is dropped.
 pub struct Messages<T> {
-    list: Rc<Conversation<T>>,
+    list: Rc<OpenList<T>>,
     _task: Rc<Task>,
     /// The version at which [`Self::changed`] last returned.
     seen: Cell<u64>,
@@ -29,9 +30,11 @@ impl<T> Clone for Messages<T> {
 }
 
 impl<T: DeserializeOwned + 'static> Messages<T> {
-    pub(super) async fn open(remuda: &Remuda, lane_id: Bytes32, plan: Plan) -> Result<Self, Failure> {
-        match Conversation::open(remuda, lane_id, plan).await {
-            Ok((list, task)) => Ok(Self { seen: Cell::new(list.signal.version()), list, _task: Rc::new(task) }),
+    pub(super) async fn open(remuda: &Remuda, lane_id: Bytes32, options: Options) -> Result<Self, Failure> {
+        match OpenList::open(remuda, lane_id, options).await {
+            Ok((list, task)) => {
+                Ok(Self { seen: Cell::new(list.conversation.signal.version()), list, _task: Rc::new(task) })
+            }
             Err(failure) => Err(remuda.cause_of(failure).await),
         }
     }
@@ -45,7 +48,7 @@ impl<T: DeserializeOwned + 'static> Messages<T> {
     where
         T: Clone,
     {
-        let Conversation { remuda, lane_id, .. } = &*self.list;
+        let OpenList { remuda, lane_id, .. } = &*self.list;
         remuda.ended().map_or(Ok(()), Err)?;
         let wanted = record_of(&remuda.lineage(), position)?;
         let is_wanted = |entry: &Entry<T>| entry.position.as_deref().map(position::of_record) == Some(&wanted);
@@ -54,7 +57,7 @@ impl<T: DeserializeOwned + 'static> Messages<T> {
                 return Ok(Some(entry));
             }
         }
-        let single = Self::open(remuda, *lane_id, Plan::around(Around { position: wanted.clone(), count: 0 })).await?;
+        let single = Self::open(remuda, *lane_id, options_around(wanted.clone(), 0)).await?;
         single.list.until_settled().await?;
         let is_final = single.is_caught_up() || remuda.is_offline();
         is_final.then(|| single.list().into_iter().find(is_wanted)).ok_or_else(Failure::no_session)
@@ -81,7 +84,7 @@ impl<T: DeserializeOwned> Messages<T> {
     /// Whether the list has the messages and the changes that the provider had when it opened.
     /// Until then, an empty list may be loading.
     pub fn is_caught_up(&self) -> bool {
-        self.list.is_caught_up()
+        self.list.conversation.is_caught_up()
     }
 
     /// False once the list starts with the oldest retained message.
@@ -91,7 +94,7 @@ impl<T: DeserializeOwned> Messages<T> {
 
     /// True until a list around a position has reached the latest messages. It then shows new and unsent ones.
     pub fn has_later(&self) -> bool {
-        self.list.has_later()
+        self.list.conversation.has_later()
     }
 
     /// Waits until the list has changed since this clone's last call. Dropping the future loses no change.
@@ -99,7 +102,7 @@ impl<T: DeserializeOwned> Messages<T> {
     /// # Errors
     /// The failure that has ended the subscription or the connection. It comes after the last change.
     pub async fn changed(&self) -> Result<(), Failure> {
-        self.list.signal.changed_since(&self.seen).await
+        self.list.conversation.signal.changed_since(&self.seen).await
     }
 
     /// Adds `count` earlier messages to the front of the list, and returns the number that it found.
@@ -109,7 +112,7 @@ impl<T: DeserializeOwned> Messages<T> {
     /// [`crate::ErrorKind::Offline`] if none is stored and the provider cannot be reached.
     /// Otherwise a `verify/…` or a `store/…`.
     pub async fn load_earlier(&self, count: usize) -> Result<usize, Failure> {
-        self.list.load_earlier(count).await
+        self.list.conversation.load_earlier(count).await
     }
 
     /// Adds `count` later messages to the end of a list around a position, and returns the number that it found.
@@ -118,7 +121,7 @@ impl<T: DeserializeOwned> Messages<T> {
     /// # Errors
     /// [`crate::ErrorKind::Offline`], a `verify/…` or a `store/…`.
     pub async fn load_later(&self, count: usize) -> Result<usize, Failure> {
-        self.list.load_later(count).await
+        self.list.conversation.load_later(count).await
     }
 
     /// Stores a message in the outbox, also offline. The list has it when this returns.

@@ -3,12 +3,9 @@
 use remuda_wire::range::StreamPoint;
 use remuda_wire::record::RecordId;
 use remuda_wire::Bytes32;
-use serde::Deserialize;
-use serde_json::Value;
 
-use super::position::{self, counted_prefix, ranked_prefix, UNKNOWN_PREFIX};
-use crate::access::{decode, invalid};
-use crate::{Failure, ReadItem};
+use super::position::{self, counted_prefix, UNKNOWN_PREFIX};
+use crate::ReadItem;
 
 /// The first digit of a place in an erasure order, if a restore has lost its record (`spec/ERASURE.md`).
 const LOST_MARK: u64 = 8;
@@ -18,19 +15,20 @@ const MARK_SHIFT: u32 = 60;
 #[derive(Debug)]
 pub struct Lineage(Vec<Stream>);
 
+/// One stream of a [`Lineage`].
 #[derive(Debug)]
-struct Stream {
-    id: Bytes32,
+pub struct Stream {
+    /// Its id.
+    pub id: Bytes32,
     /// The digits that start the positions of its own records.
-    prefix: String,
+    pub prefix: String,
     /// Where its records are in its successor. `None` for the current stream, and for a move without a map.
-    runs: Option<Vec<Run>>,
+    pub runs: Option<Vec<Run>>,
 }
 
 /// Consecutive records whose copies are consecutive too. A place is the point before a record.
-#[derive(Clone, Copy, Debug, Deserialize)]
-#[serde(from = "[u64; 5]")]
-struct Run {
+#[derive(Clone, Copy, Debug)]
+pub struct Run {
     original: StreamPoint,
     copy: StreamPoint,
     count: u64,
@@ -49,8 +47,18 @@ impl Lineage {
         Self(vec![Stream { id, prefix: counted_prefix(0, &id), runs: None }])
     }
 
+    /// Takes the predecessors, oldest first, and then the current stream. `None` without a stream.
+    pub fn new(streams: Vec<Stream>) -> Option<Self> {
+        (!streams.is_empty()).then_some(Self(streams))
+    }
+
     /// Takes the `redirection` of an access answer, with its maps unpacked. It is null for a first stream.
-    pub fn parse(stream_id: Bytes32, redirection: &Value) -> Result<Self, Failure> {
+    #[cfg(feature = "access")]
+    pub(crate) fn parse(stream_id: Bytes32, redirection: &serde_json::Value) -> Result<Self, crate::Failure> {
+        use serde::Deserialize;
+
+        use crate::access::{decode, invalid};
+
         let predecessors = redirection["predecessors"].as_array().into_iter().flatten();
         let mut ids = predecessors.map(|it| decode(it, "streamId")).collect::<Result<Vec<Bytes32>, _>>()?;
         ids.push(stream_id);
@@ -58,17 +66,43 @@ impl Lineage {
             let name = id.to_string();
             let rank = redirection["ranks"][&name].as_u64().filter(|rank| *rank > 0);
             let mut maps = redirection["places"]["maps"].as_array().into_iter().flatten();
-            let runs = maps.find(|map| map["streamId"] == name).map(|map| Vec::deserialize(&map["runs"]));
+            let runs = maps.find(|map| map["streamId"] == name).map(|map| Vec::<[u64; 5]>::deserialize(&map["runs"]));
             let runs = runs.transpose().map_err(|_| invalid("places"))?;
-            Ok(Stream { id, prefix: rank.map_or_else(|| counted_prefix(generation, &id), ranked_prefix), runs })
+            let prefix = rank.map_or_else(|| counted_prefix(generation, &id), position::ranked_prefix);
+            Ok(Stream { id, prefix, runs: runs.map(|runs| runs.into_iter().map(Run::from).collect()) })
         };
-        ids.into_iter().enumerate().map(stream).collect::<Result<_, Failure>>().map(Self)
+        ids.into_iter().enumerate().map(stream).collect::<Result<_, crate::Failure>>().map(Self)
     }
 
     /// The position of a record of the current stream.
     pub fn position(&self, record_id: RecordId, message_id: &Bytes32) -> String {
-        let (prefix, place) = self.origin(self.0.len() - 1, StreamPoint::before(record_id));
+        self.position_at(StreamPoint::before(record_id), message_id)
+    }
+
+    /// The position of the record that follows a point of the current stream.
+    pub fn position_at(&self, point: StreamPoint, message_id: &Bytes32) -> String {
+        let (prefix, place) = self.origin(self.0.len() - 1, point);
         position::join(prefix, place, message_id)
+    }
+
+    /// Whether a position names a record that was first appended to the current stream, before this point.
+    pub fn lies_before(&self, position: &str, point: StreamPoint) -> bool {
+        position::prefix(position) == self.own_prefix() && position::end(position).is_some_and(|end| end <= point)
+    }
+
+    /// Whether a position names a record of a stream that the current one has replaced.
+    pub fn is_inherited(&self, position: &str) -> bool {
+        position::order(position) < position::order(self.own_prefix())
+    }
+
+    /// Whether a position is of another stream, which neither precedes nor follows the current one.
+    pub fn is_foreign(&self, position: &str) -> bool {
+        let own = self.own_prefix();
+        position::order(position) == position::order(own) && position::prefix(position) != own
+    }
+
+    fn own_prefix(&self) -> &str {
+        &self.0[self.0.len() - 1].prefix
     }
 
     /// `None` for an item that is no record, such as a gap.
@@ -77,6 +111,7 @@ impl Lineage {
         Some(self.position(record_id, &header.client_message_id))
     }
 
+    /// Oldest first.
     pub fn stream_ids(&self) -> Vec<Bytes32> {
         self.0.iter().map(|stream| stream.id).collect()
     }
@@ -161,13 +196,14 @@ fn advance(point: StreamPoint, count: u64) -> StreamPoint {
     StreamPoint { next_sequence: point.next_sequence.saturating_add(count), ..point }
 }
 
-#[cfg(test)]
+#[cfg(all(test, feature = "access"))]
 mod tests {
     use remuda_wire::record::StandardRecordId;
     use remuda_wire::ProviderEpoch;
-    use serde_json::json;
+    use serde_json::{json, Value};
 
     use super::*;
+    use crate::access::decode;
 
     const STREAMS: [Bytes32; 3] = [Bytes32([0x11; 32]), Bytes32([0x22; 32]), Bytes32([0x33; 32])];
     const PREFIXES: [&str; 3] = ["000011111111", "000122222222", "010000000005"];

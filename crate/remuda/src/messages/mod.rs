@@ -1,43 +1,32 @@
 //! A lane of JSON messages as one list: [`Remuda::messages`](crate::Remuda::messages).
 //!
-//! The npm package calls the same rules in its worker: which records are messages, which are repeats, and which entries
-//! of the outbox follow them.
+//! The npm package runs the same reader and the same list in its worker.
 
 #[cfg(feature = "access")]
 mod change;
 #[cfg(feature = "access")]
 mod companions;
 #[cfg(feature = "access")]
-mod conversation;
+mod connected;
 #[cfg(feature = "access")]
-mod follow;
+mod entry;
 #[cfg(feature = "access")]
 mod handle;
 #[cfg(feature = "access")]
 mod inbox;
+#[doc(hidden)]
+pub mod lineage;
 #[cfg(feature = "access")]
-mod lineage;
-#[cfg(feature = "access")]
-mod list;
-#[cfg(feature = "access")]
-mod outbox;
+mod open_list;
 #[cfg(feature = "access")]
 mod poll;
-#[cfg(feature = "access")]
-pub(crate) mod position;
-#[cfg(feature = "access")]
-mod range;
+#[doc(hidden)]
+pub mod position;
 pub(crate) mod repeats;
 #[cfg(feature = "access")]
 mod request;
 #[cfg(feature = "access")]
-mod signal;
-#[cfg(feature = "access")]
-mod surroundings;
-#[cfg(all(test, feature = "access"))]
-mod tests;
-#[doc(hidden)]
-pub mod unsent;
+mod task;
 
 use remuda_position::StoredItemBody;
 use remuda_verify::authors::{date_in, Authorship};
@@ -48,20 +37,41 @@ pub(crate) use self::change::is_change_of;
 #[cfg(feature = "access")]
 pub(crate) use self::companions::Companions;
 #[cfg(feature = "access")]
+pub(crate) use self::connected::OutboxReads;
+#[cfg(feature = "access")]
+pub use self::entry::{Entry, Skipped};
+#[cfg(feature = "access")]
 pub use self::handle::Messages;
 #[cfg(feature = "access")]
 pub use self::inbox::{Inbox, InboxRow};
-#[cfg(feature = "access")]
-pub(crate) use self::lineage::Lineage;
-#[cfg(feature = "access")]
-pub use self::list::{Entry, Reaction, Skipped, State};
-#[cfg(feature = "access")]
-pub(crate) use self::outbox::SharedOutbox;
+#[doc(hidden)]
+pub use self::lineage::Lineage;
 #[cfg(feature = "access")]
 pub use self::request::MessagesRequest;
 #[cfg(feature = "access")]
 pub use crate::access::Erasure;
-use crate::ReadItem;
+use crate::{Failure, ReadItem};
+
+/// One text with which users have reacted to a message.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Reaction {
+    /// Usually an emoji.
+    pub reaction: String,
+    /// In the order in which they reacted.
+    pub users: Vec<String>,
+}
+
+/// How far a message has come.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum State {
+    /// It is stored on this device, and the client is sending it.
+    Unsent,
+    /// It will not be sent. It stays until it is dismissed.
+    Failed(Failure),
+    /// It is durable at the provider, by the provider's signature.
+    Confirmed,
+}
 
 /// The reason why a list lacks something that may have been a message.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -99,6 +109,6 @@ impl Skip {
 }
 
 /// A message's date is its writer's. The header has the provider's time, or that of a copy.
-fn date_of(header: &RecordHeader, signed_at_ms: Option<u64>) -> u64 {
+pub(crate) fn date_of(header: &RecordHeader, signed_at_ms: Option<u64>) -> u64 {
     signed_at_ms.or_else(|| date_in(&header.client_message_id)).unwrap_or(header.created_at_ms)
 }

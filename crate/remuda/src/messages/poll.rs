@@ -10,8 +10,8 @@ use remuda_wire::range::StreamPoint;
 use remuda_wire::Remedy;
 use serde::{Deserialize, Serialize};
 
-use super::signal::Signal;
 use crate::access::Source;
+use crate::lists::Signal;
 use crate::store_request::store_failure;
 use crate::{Connection, Failure, Remuda};
 

@@ -1,5 +1,7 @@
 //! The text of a position (`spec/CHANGES.md`). Pass an application's text through [`check`] first.
 
+#![allow(missing_docs, clippy::missing_errors_doc, reason = "only the crate and the package's worker use it")]
+
 use remuda_verify::authors::point_after;
 use remuda_wire::range::StreamPoint;
 use remuda_wire::{Bytes32, Remedy};
@@ -46,10 +48,20 @@ pub fn end(position: &str) -> Option<StreamPoint> {
     point_after(&position[PREFIX_END..PLACE_END])
 }
 
+/// Such a position has no order.
+pub fn lacks_origin(position: &str) -> bool {
+    prefix(position) == UNKNOWN_PREFIX
+}
+
+/// A position without its id. It stands for the record that follows a point.
+pub fn without_id(position: &str) -> &str {
+    &position[..PLACE_END]
+}
+
 /// Whether the record at `position` is known to be the one at `mark`, or an earlier one.
 pub fn is_through(position: &str, mark: &str) -> bool {
     // A copy whose original is unknown can be recognised only by its id.
-    if prefix(position) == UNKNOWN_PREFIX || prefix(mark) == UNKNOWN_PREFIX {
+    if lacks_origin(position) || lacks_origin(mark) {
         return position[PLACE_END..] == mark[PLACE_END..];
     }
     if prefix(position) != prefix(mark) {
@@ -59,7 +71,7 @@ pub fn is_through(position: &str, mark: &str) -> bool {
 }
 
 /// The rank of a position's stream, or else its generation. Two streams of one generation have no order.
-fn order(position: &str) -> &str {
+pub fn order(position: &str) -> &str {
     &position[..if prefix(position) >= MIN_RANK { PREFIX_END } else { GENERATION_END }]
 }
 

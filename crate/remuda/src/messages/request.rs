@@ -7,14 +7,15 @@ use futures_util::future::LocalBoxFuture;
 use remuda_wire::range::MAX_LAST_RECORDS;
 use serde::de::DeserializeOwned;
 
-use super::conversation::{Around, Plan};
-use super::follow::NEAR_END;
-use super::range::Range;
 use super::{position, Lineage, Messages};
-use crate::{Failure, Remuda};
+use crate::lists::{Around, Opening, Options};
+use crate::reader::{Through, NEAR_END};
+use crate::{Failure, Remuda, Start};
 
 /// The number of messages on each side of the position of `around`.
 const AROUND: usize = 25;
+/// The number of latest messages that run beside a list around a position.
+const LATEST: u32 = 50;
 
 impl Remuda {
     /// Opens a lane as a list of JSON messages. Await the result to start at the oldest retained message.
@@ -79,22 +80,31 @@ impl<T> MessagesRequest<T> {
 }
 
 impl Choice {
-    fn plan(self, lineage: &Lineage) -> Result<Plan, Failure> {
+    fn plan(self, lineage: &Lineage) -> Result<Options, Failure> {
         let record = |text: Option<String>| text.map(|text| record_of(lineage, &text)).transpose();
         let (after, through, around) = (record(self.after)?, record(self.through)?, record(self.around)?);
         if self.last.is_some_and(|count| !(1..=MAX_LAST_RECORDS).contains(&count)) {
             return Err(Failure::argument("Pass from 1 to 10,000 to `last`."));
         }
         match (around, self.last, after, through) {
-            (Some(position), None, None, None) => Ok(Plan::around(Around { position, count: AROUND })),
+            (Some(position), None, None, None) => Ok(options_around(position, AROUND)),
             (Some(_), ..) => Err(Failure::argument("Leave out `last`, `after` and `through` when you call `around`.")),
             (None, Some(_), Some(_), _) => Err(Failure::argument("Leave out `last` when you call `after`.")),
             (None, last, after, through) => {
                 let last = last.or(after.as_ref().map(|_| NEAR_END));
-                Ok(Plan { last, range: Range::new(after, through), around: None })
+                let mut opening = Opening::new(last.map_or(Start::First, Start::Last));
+                opening.plan.after = after;
+                opening.plan.through = through.map_or(Through::Never, Through::Position);
+                Ok(Options { opening, around: None, user: None })
             }
         }
     }
+}
+
+/// A list of the message at a position, and of `count` on each side.
+pub fn options_around(position: String, count: usize) -> Options {
+    let around = Some(Around { position, before: count, after: count });
+    Options { opening: Opening::new(Start::Last(LATEST)), around, user: None }
 }
 
 /// The position of a message's own record, in today's form.

@@ -40,17 +40,13 @@ pub struct Preceding {
     pub items: Vec<(i64, ReadItem)>,
     /// `None` if it has enough records, or if the retained history starts with them.
     pub lack: Option<Lack>,
-    records: usize,
+    /// The items that count as records.
+    pub records: usize,
 }
 
 impl Preceding {
-    /// Whether the retained history starts with these items. `count` is the number of records that was asked for.
-    pub const fn is_whole(&self, count: usize) -> bool {
-        self.lack.is_none() && self.records < count
-    }
-
     fn push(&mut self, number: i64, item: ReadItem) {
-        self.records += usize::from(item.end().is_some() && !item.is_repeat);
+        self.records += usize::from(item.takes_place());
         self.items.push((number, item));
     }
 

@@ -16,6 +16,7 @@ use remuda_wire::record::{RecordHeader, RecordKind};
 pub use self::before::{Before, Lack, Preceding};
 use self::recall::Recall;
 use crate::authors::{AuthorChecker, Case, Endpoint, Patience, Verdict};
+use crate::lists::own::OwnMessages;
 use crate::messages::repeats::{fingerprint, Repeats};
 use crate::{Client, Failure};
 
@@ -71,6 +72,16 @@ impl ReadItem {
         Some(StreamPoint::before(self.stored.record()?.0).next())
     }
 
+    /// Whether it counts among the latest records.
+    pub(crate) fn takes_place(&self) -> bool {
+        self.end().is_some() && !self.is_repeat
+    }
+
+    /// Whether a member or the owner has appended it, also if it is erased.
+    pub(crate) fn is_appended(&self) -> bool {
+        self.stored.record().is_some_and(|(_, _, header, _)| header.kind == RecordKind::Application)
+    }
+
     /// `None` unless it is a readable application record.
     pub(crate) fn subject(&self) -> Option<Subject<'_>> {
         let (header, _) = self.record().filter(|(header, _)| header.kind == RecordKind::Application)?;
@@ -90,6 +101,7 @@ pub(crate) struct Reading {
     authors: OnceCell<Rc<AuthorChecker>>,
     recall: RefCell<Recall>,
     repeats: RefCell<Repeats>,
+    pub own: OwnMessages,
 }
 
 impl Client {

@@ -5,7 +5,7 @@ use std::rc::Rc;
 
 use js_sys::{Array, JsString, Uint8Array};
 use remuda::authors::Patience;
-use remuda::messages::unsent::Unsent;
+use remuda::messages::Lineage;
 use remuda::{Command, Outcome};
 use remuda_client::{CommandId, Failure, GroupId, Start, SubscriptionSpec, TailKey};
 use remuda_position::{Boundary, Fence, PositionKey, Store};
@@ -28,7 +28,7 @@ use crate::{archive, group, options, page, snapshots, to_js};
 
 /// One stream of one provider, with its database. Methods take `&self`, so that calls may overlap.
 #[wasm_bindgen]
-pub struct Client(pub(crate) Rc<remuda::Client>, Rc<Observer>, pub(crate) RefCell<Unsent>);
+pub struct Client(pub(crate) Rc<remuda::Client>, Rc<Observer>, pub(crate) RefCell<Rc<Lineage>>);
 
 #[wasm_bindgen(wasm_bindgen_futures = crate::promise)]
 impl Client {
@@ -43,7 +43,8 @@ impl Client {
         let client = remuda::Client::open(config(&options)?, move |client, notice| observing.notify(client, notice));
         let client = client.await.map_err(|failure| thrown(&failure))?;
         configure(&client, &options);
-        Ok(Self(client, observer, RefCell::default()))
+        let lineage = Rc::new(Lineage::first(client.stream_id));
+        Ok(Self(client, observer, RefCell::new(lineage)))
     }
 
     /// Takes the data keys that were kept, by this database's owner or by another life of this tab.
@@ -169,21 +170,12 @@ impl Client {
     }
 
     /// Committed items above `after_item` with their authors, ascending; about `max_bytes` of them, at least one where there is one.
-    /// With `max_items`, no more than that are decrypted and returned.
     ///
     /// # Errors
     /// Throws `misuse/argument`, a `store/…`.
-    pub async fn read(
-        &self,
-        key: String,
-        after_item: u64,
-        max_bytes: u32,
-        max_items: Option<u32>,
-    ) -> Result<Array, JsValue> {
+    pub async fn read(&self, key: String, after_item: u64, max_bytes: usize) -> Result<Array, JsValue> {
         let key = PositionKey(digest(&key, "key")?);
-        let [max_bytes, max_items] =
-            [max_bytes, max_items.unwrap_or(u32::MAX)].map(|it| usize::try_from(it).unwrap_or(usize::MAX));
-        let page = self.0.read_at_most(key, after_item, max_bytes, max_items).await.map_err(|it| thrown(&it))?;
+        let page = self.0.read(key, after_item, max_bytes).await.map_err(|failure| thrown(&failure))?;
         let items = self.0.open_page(key, after_item, page, Patience::WhileOnline).await;
         let items = items.map_err(|failure| thrown(&failure))?;
         Ok(page::pack(items, &self.0))

@@ -4,7 +4,7 @@ use js_sys::Array;
 use remuda::authors::Patience;
 use remuda::{Before, Lack};
 use remuda_client::SubscriptionSpec;
-use remuda_position::{history, PositionKey};
+use remuda_position::PositionKey;
 use wasm_bindgen::prelude::wasm_bindgen;
 use wasm_bindgen::JsValue;
 
@@ -12,7 +12,7 @@ use crate::client::Client;
 use crate::object::{Builder, ToJs};
 use crate::options::{asked_for, digest, AskedFor};
 use crate::page;
-use crate::thrown::{bad_argument, store_error, thrown, thrown_finding};
+use crate::thrown::{bad_argument, thrown, thrown_finding};
 
 #[wasm_bindgen(wasm_bindgen_futures = crate::promise)]
 impl Client {
@@ -32,16 +32,6 @@ impl Client {
         });
         let page: Array = page::pack_numbered(&found.items, &self.0);
         Ok(Builder::new().with_value("page", &page).with("lack", &lack).build())
-    }
-
-    /// Whether the item after the number `after` was pruned.
-    ///
-    /// # Errors
-    /// Throws `misuse/argument`, a `store/…`.
-    #[wasm_bindgen(js_name = isPruned)]
-    pub async fn is_pruned(&self, key: String, after: u64) -> Result<bool, JsValue> {
-        let key = PositionKey(digest(&key, "key")?);
-        history::is_pruned(&*self.0.store, key, after).await.map_err(|error| store_error(&error))
     }
 
     /// Stores about `count` more records before a subscription's first. False if the provider has none. By the owner.

@@ -1,29 +1,28 @@
 //! The source of certificates in the npm package. It is the `CertificateEndpoint` of `pkg/src/cbqs/worker/authors.ts`.
 
-use js_sys::{Array, Promise};
+use js_sys::Array;
 use remuda::authors::{invalid_certificate, place_before, AuthorsAnswer, Endpoint, Issued, Known, Pending, Reach};
 use remuda_client::Failure;
 use remuda_verify::authors::{point_after, Certificate, CertificateId};
 use remuda_wire::range::StreamPoint;
-use remuda_wire::{Remedy, Signature};
+use remuda_wire::Signature;
 use wasm_bindgen::{JsCast, JsValue};
-use wasm_bindgen_futures::JsFuture;
 
+use crate::calls::{call, failure, settled};
 use crate::object::{number, time_ms, Builder, ToJs};
-use crate::options::{count, digest, fixed, flag, function, member, optional, text};
+use crate::options::{count, digest, fixed, flag, member, optional, text};
 use crate::thrown::{bad_argument, thrown};
 
 pub struct PageEndpoint(pub JsValue);
 
 impl PageEndpoint {
     fn call(&self, method: &str, argument: &JsValue) -> JsValue {
-        let called = function(&self.0, method).and_then(|method| method.call1(&self.0, argument));
-        called.unwrap_or_else(|error| Promise::reject(&error).into())
+        call(&self.0, method, &[argument])
     }
 
     async fn request(&self, method: &str, ids: &[CertificateId]) -> Result<JsValue, JsValue> {
         let ids: Array = ids.iter().map(|id| hex::encode(id).to_js()).collect();
-        JsFuture::from(Promise::resolve(&self.call(method, &ids))).await
+        settled(self.call(method, &ids)).await
     }
 }
 
@@ -57,13 +56,6 @@ impl Endpoint for PageEndpoint {
     fn report(&self, failure: Failure) {
         self.call("report", &thrown(&failure));
     }
-}
-
-/// Takes the `Failure` with which a method has rejected, or an error of the parsers here.
-fn failure(given: JsValue) -> Failure {
-    let field = |name| member(&given, name).as_string().unwrap_or_default();
-    let remedy = [Remedy::Halt, Remedy::Retry, Remedy::FixRequest].into_iter().find(|it| it.name() == field("remedy"));
-    Failure::new(&field("code"), remedy.unwrap_or(Remedy::Surface), &field("meaning"))
 }
 
 fn answer(given: &JsValue) -> Result<AuthorsAnswer, JsValue> {

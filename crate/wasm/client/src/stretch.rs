@@ -12,7 +12,7 @@ use crate::options::object;
 use crate::page;
 use crate::thrown::{bad_argument, thrown, thrown_finding};
 
-type Records = List<StoredItem, 65_536>;
+pub type Records = List<StoredItem, 65_536>;
 
 #[wasm_bindgen(wasm_bindgen_futures = crate::promise)]
 impl Client {

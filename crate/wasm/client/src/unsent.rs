@@ -1,49 +1,59 @@
-//! The export of the user's own messages. `pkg/src/cbqs/messages/unsent.ts` has its types.
+//! Gives the outbox to the lists of messages. `pkg/src/cbqs/worker/outbox-watch.ts` calls it.
 
 use js_sys::Array;
-use remuda::messages::unsent::{Change, Content};
-use remuda_position::outbox::HEAD;
+use remuda_position::outbox::hold::Hold;
+use remuda_position::outbox::{DurableAppend, HEAD};
+use remuda_wire::record::{FastRecordId, RecordId, StandardRecordId};
+use remuda_wire::ProviderEpoch;
 use wasm_bindgen::prelude::wasm_bindgen;
 use wasm_bindgen::JsValue;
 
+use crate::calls::{call, settled};
 use crate::client::Client;
-use crate::object::{number, time_ms, Builder};
-use crate::thrown::store_error;
+use crate::object::ToJs;
+use crate::options::{digest, member, text, unsigned};
+use crate::thrown::thrown;
 
 #[wasm_bindgen(wasm_bindgen_futures = crate::promise)]
 impl Client {
-    /// Resolves to an `OwnChange` for each change of the outbox since the last call. Calls must not overlap.
-    /// With `only_new`, it reads only the entries that were added since.
+    /// Reads the outbox for the lists. With `only_new`, it reads only the entries that were added since the last call.
+    /// `watch.listedPages` chooses among the unconfirmed pages that hold entries. Calls must not overlap.
+    /// Resolves to whether the lists have a failed entry.
     ///
     /// # Errors
     /// Throws a `store/…`.
-    #[wasm_bindgen(js_name = ownChanges)]
-    pub async fn own_changes(&self, only_new: bool) -> Result<Array, JsValue> {
-        let (outbox, rows) = self.open_outbox(false)?;
-        let after = if only_new { self.2.borrow().last_number() } else { HEAD };
-        let listed = outbox.list(&rows, after, usize::MAX).await.map_err(|error| store_error(&error))?;
-        let entries: Vec<_> = listed.iter().collect();
-        let changes =
-            self.2.borrow_mut().update_after(after, &entries, self.0.keyring().as_deref(), self.0.authors().is_some());
-        let objects = Array::new();
-        for change in changes {
-            let ((hold, entry), content) = match change {
-                Change::Gone(entry) => {
-                    objects.push(&Builder::new().with("gone", &entry).build());
-                    continue;
-                }
-                Change::Open(row, content) => (row, content),
-                Change::Durable(row) => (row, None),
-            };
-            let mut object = Builder::new().with_value("outbox", &self.listed(hold.as_ref(), entry));
-            if let Some(Content { bytes, fingerprint, created_at_ms }) = content {
-                object = object
-                    .with("content", &bytes[..])
-                    .with_value("fingerprint", &number(fingerprint))
-                    .with_value("createdAtMs", &time_ms(created_at_ms));
-            }
-            objects.push(&object.build());
+    #[wasm_bindgen(js_name = readOwn)]
+    pub async fn read_own(&self, only_new: bool, watch: JsValue) -> Result<bool, JsValue> {
+        let after = if only_new { self.0.own_messages().last_number() } else { HEAD };
+        let mut listing = self.0.list_own(after).await.map_err(|failure| thrown(&failure))?;
+        let page_of = |hold: &Option<Hold>| match hold {
+            Some(Hold::Unconfirmed(page)) => Some(page.to_js()),
+            _ => None,
+        };
+        let pages: Array = listing.iter().filter_map(|(hold, _)| page_of(hold)).collect();
+        if pages.length() > 0 {
+            let listed = Array::from(&settled(call(&watch, "listedPages", &[&pages])).await?);
+            listing.retain(|(hold, _)| page_of(hold).is_none_or(|page| listed.includes(&page, 0)));
         }
-        Ok(objects)
+        self.0.update_own(after, listing);
+        Ok(self.0.own_messages().has_failed())
+    }
+
+    /// Takes the `append` event of a durable entry.
+    ///
+    /// # Errors
+    /// Throws `misuse/argument`.
+    #[wasm_bindgen(js_name = noteDurable)]
+    pub fn note_durable(&self, event: &JsValue) -> Result<(), JsValue> {
+        let record = member(event, "record");
+        let (provider_epoch, sequence) = (ProviderEpoch, unsigned(&record, "sequence")?);
+        let record_id = match u64::try_from(member(&record, "brokerEpoch")) {
+            Ok(broker_epoch) => RecordId::Fast(FastRecordId { provider_epoch, broker_epoch, sequence }),
+            Err(_) => RecordId::Standard(StandardRecordId { provider_epoch, sequence }),
+        };
+        let durable = DurableAppend { record_id, evidence: digest(&text(&record, "evidence")?, "evidence")? };
+        let message_id = digest(&text(event, "messageId")?, "messageId")?;
+        self.0.own_messages().note_durable(unsigned(event, "entry")?, message_id, durable);
+        Ok(())
     }
 }

@@ -3,7 +3,6 @@ import { isPlaced } from "../../cbqs/messages/placed.js";
 import type { Port } from "../../cbqs/page/port.js";
 import type { Remuda } from "../../cbqs/page/remuda.js";
 import { replay } from "../../cbqs/page/store/replay.js";
-import type { Item } from "../../cbqs/types.js";
 import { RemudaError } from "../../common/error.js";
 import { hasCode } from "../../common/failure.js";
 import type { PlaceKey } from "../../common/place.js";
@@ -58,14 +57,9 @@ export class CarriedSubscription {
     return (await this.#load()).earlier?.count ?? 0n;
   }
 
-  /** The items after one of an earlier stream, or after zero. Null while the position is not found yet. */
-  read(after: bigint, maxBytes: number): Promise<Item[] | null> {
-    return this.#inTurn(async () => {
-      const start = await this.#find(after);
-      if (!start) return null;
-      const page = await this.items.after(start.after, maxBytes);
-      return start.gap ? [{ ...start.gap, item: start.after }, ...page] : page;
-    });
+  /** Where a reader continues after an item of an earlier stream, or after zero. Null while that is not found yet. */
+  find(after: bigint): Promise<Start | null> {
+    return this.#inTurn(() => this.#find(after));
   }
 
   /** The gap for the records that a recovery has lost, for a reader of the `last` records after `start`. */

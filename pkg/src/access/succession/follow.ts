@@ -17,11 +17,11 @@ import type { AccessAnswer } from "../types.js";
 import type { Former } from "./carry-subscription.js";
 import { DEFAULT_LANE, successorLane } from "./former-stream.js";
 import { inheritLanes } from "./lineage.js";
+import { chooseBase, SuccessorNumbering, storedBase } from "./numbering.js";
 import { lineageOf } from "./origin.js";
 import { unpackPlaces } from "./packed-places.js";
 import type { Moves } from "./place-map.js";
 import { verifiedMoves } from "./redirection.js";
-import { chooseBase, Renumbering, storedBase } from "./renumber.js";
 import { type Earlier, Successor } from "./succession.js";
 
 /** Nothing moves without the owner's signature. A client without a `settler` moves no stored data at all. */
@@ -74,7 +74,7 @@ async function continueNumbers(remuda: Remuda, settling: Settling | undefined, e
     const { locks } = remuda.session.store.profile.navigator;
     await locks.request(`remuda/follow/${remuda.identity}`, choose).catch(settling?.report);
   }
-  if (base) new Renumbering(remuda, base, settling ? formers : null);
+  if (base) remuda.session.extend({ numbering: new SuccessorNumbering(remuda, base, settling ? formers : null) });
 }
 
 async function formerOf({ remuda, answer, openOffline }: Settling, old: AccessAnswer, moves: Moves): Promise<Former> {

@@ -39,6 +39,11 @@ export function lineageOf(streamId: string, redirection: Redirection | undefined
     originOf: (place) => originIn(predecessors.length, place),
     currentForm: (position) => currentForm(streamId, redirection, position),
     placeOf: (position) => possiblePlacesIn(streamId, redirection, position, copyThrough)[0],
+    streams: () =>
+      idsOf(streamId, redirection).map((id, generation) => {
+        const runs = places?.maps.find((map) => map.streamId === id)?.runs;
+        return { id, prefix: prefixes[generation] as string, runs: runs && Float64Array.from(runs.flat()) };
+      }),
   };
 }
 

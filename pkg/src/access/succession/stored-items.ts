@@ -19,7 +19,7 @@ export function placeBefore(place: PlaceKey): PlaceKey {
 }
 
 export class StoredItems {
-  /** `call` must not renumber. Only an online client can fetch earlier records. */
+  /** Only an online client can fetch earlier records. */
   constructor(
     private readonly call: Call,
     readonly key: string,
@@ -34,13 +34,13 @@ export class StoredItems {
   }
 
   /** The next items, ascending. */
-  async after(after: bigint, maxBytes = PAGE_BYTES, maxItems?: number): Promise<Item[]> {
+  async after(after: bigint, maxBytes = PAGE_BYTES): Promise<Item[]> {
     for (let from = after; from < 0n; from += EARLIER_PAGE) {
       const through = from + EARLIER_PAGE < 0n ? from + EARLIER_PAGE : 0n;
       const page = await this.before(through + 1n, through - from);
       if (page.length > 0) return page.reverse();
     }
-    return unpack(await this.call("read", [this.key, after < 0n ? 0n : after, maxBytes, maxItems]));
+    return unpack(await this.call("read", [this.key, after < 0n ? 0n : after, maxBytes]));
   }
 
   /** The records before the number `before`, which is at most 1. Newest first, and fewer only at the end of the history. */

@@ -11,9 +11,6 @@ export interface Target {
 
 export type Change<T = unknown> = { message: Target } & ({ edit: T } | { reaction: string; isOn: boolean });
 
-/** The start of a companion's subscription. */
-export const LATEST_CHANGES = { last: 64 };
-
 /** In UTF-16 code units. The longest emoji has 15. */
 export const MAX_REACTION_LENGTH = 64;
 

@@ -3,10 +3,10 @@ import type { Abortable } from "../../common/abort.js";
 import type { Remuda } from "../page/remuda.js";
 import type { OutboxEntry } from "../types.js";
 import { loadCalls } from "./conversation/actions.js";
-import type { Conversation } from "./conversation/conversation.js";
+import type { ListedMessage } from "./listed-message.js";
 import type { Skipped } from "./message.js";
+import type { MessageList } from "./message-list.js";
 import type { MessagesOptions } from "./messages.js";
-import type { ListedMessage } from "./unsent.js";
 
 /** Yields the whole list after each change, oldest first. It throws the failure that ends the subscription. */
 export interface ListedMessages<T> extends AsyncIterableIterator<readonly ListedMessage<T>[]> {
@@ -40,11 +40,11 @@ export function listMessages<T>(
     wake();
   };
   const skipped: Skipped[] = [];
-  let opened: Conversation<T> | undefined;
+  let opened: MessageList<T> | undefined;
   let isReturned = false;
-  const open = async (): Promise<Conversation<T>> => {
+  const open = async (): Promise<MessageList<T>> => {
     const calls = await loadCalls();
-    opened ??= new calls.Conversation(remuda, calls.planList(remuda, lane, options), onChange, skipped);
+    opened ??= new calls.MessageList(remuda, calls.planList(remuda, lane, options), options ?? {}, onChange, skipped);
     return opened;
   };
   /** The state of the list that was yielded last. */
@@ -52,7 +52,7 @@ export function listMessages<T>(
   async function* generate(): AsyncGenerator<readonly ListedMessage<T>[], undefined> {
     const list = await open();
     if (isReturned) return;
-    let outcome: PromiseSettledResult<void> | undefined;
+    let outcome: PromiseSettledResult<unknown> | undefined;
     const ended = Promise.allSettled([list.follow(true)]).then(([result]) => {
       outcome = result;
       wake();

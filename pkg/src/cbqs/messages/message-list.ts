@@ -1,369 +1,348 @@
-/** The entries of one lane as they change, without their edits and reactions. */
-import type { Abortable } from "../../common/abort.js";
+/** The page's side of a list. The worker keeps the list, and the page its parsed contents. A new worker opens it anew. */
+import { type Abortable, abortable } from "../../common/abort.js";
+import { companionOf } from "../../common/companion.js";
 import { RemudaError } from "../../common/error.js";
-import { hasCode, unlessOffline } from "../../common/failure.js";
+import { jsonObject } from "../../common/http.js";
 import type { PlaceKey } from "../../common/place.js";
-import type { ErasureOrderItem } from "../erasure-types.js";
+import type { ListPage, ListPlan, ListUpdate, Offer, Verdict, View } from "../list-types.js";
+import { isOfOwner } from "../page/access.js";
+import { NO_SHIFT, type Shift } from "../page/numbering.js";
+import { checkCount } from "../page/pager.js";
+import type { Port } from "../page/port.js";
 import type { Remuda } from "../page/remuda.js";
-import type { Item, OutboxEntry } from "../types.js";
-import { isHidden, isUnchecked, type Message, positionOfRecord, type Skipped } from "./message.js";
-import { OwnMessages, type OwnRow } from "./own-messages.js";
-import { afterOrder, isErasedBy, isHole, isPlaced, placeOf } from "./placed.js";
-import { isThrough, recordPosition } from "./position.js";
-import type { ListedMessage, UnsentMessages } from "./unsent.js";
+import { post } from "../page/store/page-request.js";
+import type { GapItem, Item, OutboxEntry } from "../types.js";
+import { watchCompanion } from "./conversation/companion-watch.js";
+import { ListContents } from "./list-contents.js";
+import type { ListedMessage, Signer } from "./listed-message.js";
+import type { Skipped } from "./message.js";
+import type { MessagesOptions } from "./messages.js";
+import { noneIfUnreachable, SkipReports } from "./skip-reports.js";
 
-/** What a list learns from its reader, besides the messages. */
-export interface ListListener<T> {
-  /** The reader has given the messages that the provider had when the subscription opened. */
-  onCaughtUp(): void;
-  /** These messages precede the reader's first. */
-  onEarlier(earlier: Message<T>[]): void;
-  /** Takes each item before its message. */
-  onItem(item: Item): void;
-  onSkip(skipped: Skipped): void;
-}
+type Calls = "followList" | "closeList" | "loadMessages" | "limitList" | "noteCompanion" | "key";
 
-/** The reader of a list. */
-export interface ListSource<T> extends AsyncIterable<Message<T>> {
-  loadEarlier(count?: number, options?: Abortable): Promise<Message<T>[]>;
-  /** Reads a stored item again, and gives its message or none. */
-  reread(item: bigint): Promise<Message<T>[]>;
-  /** A mark of the place at which the reader's next message can lie. Only a reader from `"now"` with range reads has one. */
-  mark(signal: AbortSignal): Promise<string | undefined>;
-  /** Makes `loadEarlier` continue before this item. */
-  rewind(before: bigint): void;
-}
+/** The worker's word for no limit. */
+const NO_LIMIT = 2 ** 32 - 1;
 
-export interface ListPlan<T> {
-  lane: string;
-  open(listener: ListListener<T>): ListSource<T>;
-  openUnsent(): UnsentMessages<T>;
-  /** The number of latest messages that the list starts with, or zero. */
-  last: number;
-  /** Earlier messages are added only after this item. */
-  after: bigint;
-  /** Whether the application has passed an item number as `after`. */
-  startsAtItem: boolean;
-  /** Whether the start depends on the time at which the reader opens. */
-  startsLate: boolean;
-}
+let lastId = 0;
 
-export class MessageList<T> {
-  /** Oldest first. */
-  messages: Message<T>[] = [];
+export class MessageList<T> implements ListPage {
   isCaughtUp = false;
-  /** False once `loadEarlier` has found the start of the retained history. */
+  /** False once it starts with the oldest retained message. */
   hasEarlier = true;
-  /** Whether `trim` has dropped messages. */
-  #isTrimmed = false;
-  /** Whether it has left out missed messages, and has dropped those before them. */
-  #hasLeapt = false;
-  /** Whether a record has taken a place among the latest ones without being a message. */
-  #hasPassedOver = false;
-  #hasUnchecked = false;
-  /** Whether the reader has caught up. The list may still load messages before that reader's first. */
-  #hasReachedEnd = false;
+  hasLater: boolean;
+  /** Whether it has all that the device has stored. */
+  hasReadStored = false;
+  unreadable: readonly OutboxEntry[] = [];
+  readonly #port: Port<Calls>;
+  readonly #user: Signer;
+  readonly #reports: SkipReports;
+  /** Its id in the present worker, and that worker's generation. */
+  #id = 0;
+  #generation = -1;
+  #contents: ListContents<T>;
+  #view: View | undefined;
+  #shown: ListedMessage<T>[] = [];
+  /** The messages of the list in the worker before. They show until the present one has read them again. */
+  #former: ListedMessage<T>[] = [];
+  #shift: Shift = NO_SHIFT;
+  /** It stands for the records that a recovery has lost. */
+  #gap: Skipped | undefined;
+  #hasCompanion: boolean | undefined;
+  #limit = NO_LIMIT;
   #loads = 0;
-  /** The newest record that was read. */
-  #passed: PlaceKey = "";
-  /** The last of the hidden records that follow the newest message. */
-  #hidden: Item | undefined;
-  /** The position of the oldest message in the list that this one replaces, or the mark of its start. */
-  #formerStart: string | undefined;
-  /** The messages of the list that this one replaces. They show until this one has read them again. */
-  #formerMessages: Message<T>[] = [];
-  /** Where the list began, and in which worker. A reader without a message cannot notice a new database. */
-  #emptyStart: { mark: string; generation: number } | undefined;
-  #hasRead = false;
-  #isStopped = false;
-  readonly #unsent: UnsentMessages<T>;
-  #fail: (thrown: unknown) => void = () => undefined;
-  readonly #source: ListSource<T>;
+  #following: Promise<boolean> | undefined;
+  #isFollowing = false;
+  /** Ends the wait of `follow`. */
+  #settle: { resolve(isComplete: boolean): void; reject(thrown: unknown): void } | undefined;
   readonly #end = new AbortController();
 
   constructor(
     private readonly remuda: Remuda,
-    private readonly plan: ListPlan<T>,
+    private readonly plan: ListPlan,
+    private readonly options: MessagesOptions<T>,
     private readonly changed: () => void,
     readonly skipped: Skipped[] = [],
   ) {
-    this.#unsent = plan.openUnsent();
-    this.#source = plan.open({
-      onCaughtUp: () => this.#fill(),
-      // A list that has dropped its first messages would get a hole.
-      onEarlier: (earlier) => this.#isTrimmed || this.#hasLeapt || this.#prepend(earlier),
-      onItem: (item) => this.#pass(item),
-      onSkip: (skipped) => this.#skip(skipped),
+    const { authors, grant, user } = remuda.session;
+    const isOwner = Boolean(authors) && isOfOwner(grant);
+    this.#user = { author: authors && !isOwner ? user : null, isOwner };
+    this.#port = remuda.port;
+    this.hasLater = plan.around !== undefined;
+    this.#contents = new ListContents(remuda.session, options.parse, this.#user);
+    this.#reports = new SkipReports(remuda, this.#lane, options.onSkip, (order) => {
+      const subscription = remuda.subscribe({ ...plan.spec, onGap: "accept" });
+      return subscription.erasedPositions(order, { signal: this.#end.signal }).catch(noneIfUnreachable);
     });
   }
 
-  get unreadable(): readonly OutboxEntry[] {
-    return this.#unsent.unreadable;
-  }
-
-  /** Whether it has read a record. */
-  get hasPassed(): boolean {
-    return this.#passed !== "";
-  }
-
-  /** The messages that the user sees. */
-  get shown(): readonly Message<T>[] {
-    if (this.isCaughtUp || this.messages.length >= this.#formerMessages.length) this.#formerMessages = [];
-    return this.#formerMessages.length > 0 ? this.#formerMessages : this.messages;
+  /** The number of messages that were read from the lane. */
+  get count(): number {
+    return this.#shown.filter(({ message }) => message).length;
   }
 
   /** The messages, and then the user's others. It is empty once the user was signed out, or has turned out to be another. */
   entries(): ListedMessage<T>[] {
     if (this.remuda.hasLostUser) {
-      this.messages = [];
-      this.#formerMessages = [];
-      this.#setSkipped([]);
-      return [];
+      this.#contents = new ListContents(this.remuda.session, undefined, this.#user);
+      [this.#shown, this.#former, this.skipped.length] = [[], [], 0];
     }
-    this.#markNewest();
-    return this.#unsent.after(this.shown, this.#passed);
+    const { erasing } = this.remuda.session;
+    return erasing.size > 0 ? this.#shown.filter(({ id }) => !erasing.has(id)) : [...this.#shown];
   }
 
   /**
-   * Reads until the range ends, the client closes or `stop` is called. Rejects with the failure that ends the subscription.
-   * After an eviction the items have new numbers. A new list then takes over, and `onReplaced` gets it.
+   * Reads until the range ends, the client closes or `stop` is called. Rejects with the failure that ends a subscription.
+   * A preview resolves to whether it is complete.
    */
-  async follow(withUnsent: boolean, onReplaced: (list: MessageList<T>) => void): Promise<void> {
-    try {
-      await this.#follow(withUnsent);
-    } catch (thrown) {
-      const hasStarted = this.#passed !== "" || this.#emptyStart !== undefined;
-      const isEvicted = hasCode(thrown as RemudaError, ["client/items-gone"]) && hasStarted;
-      if (!isEvicted || this.plan.startsAtItem) throw thrown;
-      if (this.#isStopped) return;
-      const list = this.#replacement();
-      onReplaced(list);
-      this.changed();
-      await list.follow(withUnsent, onReplaced);
-    }
-  }
-
-  #replacement(): MessageList<T> {
-    this.#setSkipped([]);
-    const list = new MessageList(this.remuda, this.plan, this.changed, this.skipped);
-    const oldest = this.plan.startsLate ? this.messages[0] : undefined;
-    list.#formerStart = this.#formerStart ?? (oldest ? recordPosition(oldest.position) : this.#emptyStart?.mark);
-    list.#formerMessages = [...this.shown];
-    return list;
-  }
-
-  async #follow(withUnsent: boolean): Promise<void> {
-    const reader = this.#source[Symbol.asyncIterator]();
-    const { signal } = this.#end;
-    try {
-      await new Promise<void>((resolve, reject) => {
-        this.#fail = (thrown) => (this.remuda.port.isClosed ? resolve() : reject(thrown));
-        signal.addEventListener("abort", () => resolve());
-        this.#read(reader).then(resolve, this.#fail);
-        const unwatch = this.remuda.statuses.watch(null, () => {
-          if (this.#mayHaveMissed) this.#fail(RemudaError.client("client/items-gone"));
-          this.#recheck().catch(this.#fail);
-        });
-        signal.addEventListener("abort", unwatch);
-        if (withUnsent) this.#followOutbox().catch(this.#fail);
-      });
-    } finally {
-      this.#end.abort();
-      await reader.return?.();
-    }
+  follow(withUnsent: boolean): Promise<boolean> {
+    this.#following ??= abortable(this.options, () => this.#follow(withUnsent));
+    return this.#following;
   }
 
   stop(): void {
-    this.#isStopped = true;
     this.#end.abort();
+    this.#close();
+    this.#settle?.resolve(false);
   }
 
   /** Resolves to the number of messages that it has added. */
-  async loadEarlier(count = 50, options?: Abortable): Promise<number> {
-    this.#loads += 1;
-    const loaded = await this.#source.loadEarlier(count, options).finally(() => this.#loads--);
-    const { after } = this.plan;
-    const earlier = loaded.filter(({ record }) => !after || record.item > after);
-    this.hasEarlier = earlier.length >= count || this.remuda.status.connection !== "open";
-    this.#prepend(earlier);
-    return earlier.length;
+  async loadEarlier(count = 50, options: Abortable = {}): Promise<number> {
+    if (this.plan.position) throw RemudaError.client("client/invalid-argument", "a position has no `loadEarlier`");
+    return abortable(options, () => this.#load(checkCount(count), false));
   }
 
-  /** Drops all but the latest messages. While earlier ones load it drops none, so that the list has no hole. */
+  loadLater(count = 50, options: Abortable = {}): Promise<number> {
+    return abortable(options, () => this.#load(checkCount(count), true));
+  }
+
+  /** Keeps only the latest messages, until earlier ones load. A list around a position keeps all. */
   trim(count: number): void {
-    if (this.#loads > 0 || this.messages.length <= count) return;
-    this.#dropOldest(this.messages.length - count);
-    this.#isTrimmed = true;
+    const limit = Math.min(count, NO_LIMIT);
+    if (limit === this.#limit || this.#loads > 0) return;
+    this.#limit = limit;
+    this.#send("limitList", limit);
   }
 
-  #dropOldest(count: number): void {
-    const last = this.messages[count - 1];
-    if (!last) return;
-    this.messages = this.messages.slice(count);
-    const first = this.messages[0]?.record.item ?? last.record.item + 1n;
-    this.#setSkipped(this.skipped.filter(({ item }) => item.item >= first));
-    this.#source.rewind(first);
-    this.hasEarlier = true;
-  }
-
-  async #read(reader: AsyncIterator<Message<T>>): Promise<void> {
-    for (let next = await reader.next(); !next.done; next = await reader.next()) {
-      if (this.#mayHaveMissed) throw RemudaError.client("client/items-gone");
-      this.#hasRead = true;
-      this.messages.push(next.value);
-      this.changed();
+  update({ view, offers }: ListUpdate): Verdict[][] {
+    try {
+      const contents = this.#contents;
+      if (view) this.#reports.afterReports(() => contents === this.#contents && this.#show(view), this.#fail);
+      return offers.map((offer) => this.#judge(offer));
+    } catch (thrown) {
+      this.#fail(thrown);
+      return [];
     }
-    // A read with `through` has reached its end.
-    if (!this.#end.signal.aborted && !this.remuda.port.isClosed) this.#markCaughtUp();
   }
 
-  async #followOutbox(): Promise<void> {
-    const { lane } = this.plan;
-    let isFirst = true;
-    const onRows = (rows: OwnRow[]): void => {
-      if (this.#unsent.take(rows) || isFirst) this.changed();
-      isFirst = false;
+  async seek(after: PlaceKey, count: number): Promise<PlaceKey> {
+    const body = new TextEncoder().encode(JSON.stringify({ lane: await this.remuda.lane(this.#lane), after, count }));
+    const { status, bytes, cause } = await post(this.remuda, "seek", body, { signal: this.#end.signal });
+    const place = status === 200 && jsonObject(bytes)?.place;
+    if (typeof place !== "string") throw RemudaError.client("client/snapshot-store", cause);
+    return place;
+  }
+
+  async carry(key: string, start: bigint | null): Promise<bigint | null> {
+    const { spec, position, last = 0 } = this.plan;
+    const isFromStart = position !== undefined && start === null;
+    const numbers = this.remuda.session.numbering?.of(key, isFromStart ? ({ ...spec, from: "start" } as never) : spec);
+    if (!numbers) return start;
+    const after = this.plan.startsAtItem ? BigInt(this.options.after as bigint) : 0n;
+    const found = start === null ? await numbers.resume(after) : { after: start, gap: await numbers.gapBefore(start, last) };
+    this.#shift = await numbers.shift();
+    if (found?.gap) this.#noteGap(found.gap);
+    return found?.after ?? null;
+  }
+
+  get #lane(): string {
+    return this.plan.spec.lanes[0] as string;
+  }
+
+  readonly #fail = (thrown: unknown): void => {
+    this.#settle?.reject(thrown);
+    this.#close();
+  };
+
+  async #follow(withUnsent: boolean): Promise<boolean> {
+    const { remuda } = this;
+    const { signal } = this.#end;
+    if (signal.aborted) return false;
+    const done = new AbortController();
+    const settled = new Promise<boolean>((resolve, reject) => {
+      this.#settle = { resolve, reject };
+    });
+    remuda.addEventListener("erasing", () => this.#view && this.changed(), { signal });
+    // Without signatures, nobody can tell whose a change is.
+    if (remuda.session.authors && !this.plan.preview) this.#watchCompanion(done.signal).catch(this.#fail);
+    try {
+      return await Promise.race([settled, this.#keepOpen(withUnsent)]);
+    } catch (thrown) {
+      if (remuda.port.isClosed) return false;
+      throw remuda.ended ?? remuda.explain(thrown);
+    } finally {
+      this.#isFollowing = false;
+      done.abort();
+    }
+  }
+
+  /** A call to a worker that has ended fails. The next call waits for the next worker. */
+  async #keepOpen(withUnsent: boolean): Promise<boolean> {
+    const { remuda } = this;
+    this.#isFollowing = true;
+    for (;;) {
+      try {
+        const isComplete = await this.#open(withUnsent);
+        await this.#reports.settled;
+        return isComplete;
+      } catch (thrown) {
+        await this.#reports.settled;
+        const isReplaced = this.#generation !== remuda.port.generation;
+        if (!isReplaced || !this.#isFollowing || remuda.ended) throw thrown;
+      }
+    }
+  }
+
+  #open(withUnsent: boolean): Promise<boolean> {
+    const { remuda } = this;
+    this.#close();
+    this.#id = ++lastId;
+    this.#generation = remuda.port.generation;
+    remuda.openLists.set(this.#id, this);
+    this.#former = this.#shown.filter(({ message }) => message);
+    this.#contents = new ListContents(remuda.session, this.options.parse, this.#user);
+    const plan = { ...this.plan, ...this.#resumption(), user: withUnsent ? this.#user : undefined };
+    const following = this.#port.call("followList", [this.#id, plan]);
+    if (this.#limit < NO_LIMIT) this.#send("limitList", this.#limit);
+    if (this.#hasCompanion !== undefined) this.#send("noteCompanion", this.#hasCompanion);
+    return following;
+  }
+
+  /** The part of the plan that gives a new list the extent of the one before. */
+  #resumption(): Partial<ListPlan> {
+    const { around, startsAtItem } = this.plan;
+    const records = this.#former.flatMap(({ message }) => message?.record ?? []);
+    const latest = records.at(-1);
+    if (startsAtItem) return latest ? { latestItem: this.#shift.lower(latest.item), latestId: latest.messageId } : {};
+    if (!around || !latest) return { restartMark: this.#view?.restartMark };
+    const before = records.filter(({ position }) => position < around).length;
+    return { before, later: Math.max(0, records.length - before - 1) };
+  }
+
+  #close(): void {
+    if (!this.remuda.openLists.delete(this.#id)) return;
+    if (!this.remuda.port.isClosed) void Promise.allSettled([this.#port.call("closeList", [this.#id])]);
+  }
+
+  /** A worker that ends loses the list, and `#open` repeats the call. */
+  #send(name: "limitList" | "noteCompanion", value: number | boolean): void {
+    if (!this.remuda.openLists.has(this.#id)) return;
+    void Promise.allSettled([this.#port.call(name, [this.#id, value as never])]);
+  }
+
+  async #load(count: number, isLater: boolean): Promise<number> {
+    const { remuda } = this;
+    // A failure of the list ends its iteration.
+    void Promise.allSettled([this.follow(true)]);
+    this.#loads += 1;
+    try {
+      for (;;) {
+        const id = this.#id;
+        if (!isLater) this.#limit = NO_LIMIT;
+        try {
+          const added = await this.#port.call("loadMessages", [id, count, isLater]);
+          await this.#reports.settled;
+          if (id === this.#id) return added;
+        } catch (thrown) {
+          await this.#reports.settled;
+          const isReplaced = id !== this.#id || this.#generation !== remuda.port.generation;
+          if (!isReplaced || !this.#isFollowing || remuda.ended) throw remuda.explain(thrown);
+        }
+      }
+    } finally {
+      this.#loads -= 1;
+    }
+  }
+
+  async #watchCompanion(signal: AbortSignal): Promise<void> {
+    const onAnswer = (hasRecords: boolean): void => {
+      if (hasRecords === this.#hasCompanion) return;
+      this.#hasCompanion = hasRecords;
+      this.#send("noteCompanion", hasRecords);
     };
-    const listener = { lane: await this.remuda.lane(lane), onRows, onError: this.#fail };
-    OwnMessages.of(this.remuda).add(listener, this.#end.signal);
+    watchCompanion(this.remuda, companionOf(await this.remuda.lane(this.#lane)), onAnswer, signal);
   }
 
-  /** Judges the messages that were read while the device lacked their certificates. A connected read waits for them. */
-  async #recheck(): Promise<void> {
-    if (!this.#hasUnchecked || this.remuda.status.connection !== "open") return;
-    this.#hasUnchecked = false;
-    for (const { record } of this.messages.filter(({ record }) => record.authorship === "unchecked")) {
-      const checked = await this.#source.reread(record.item);
-      const at = this.messages.findIndex((message) => message.record === record);
-      if (at >= 0) this.messages.splice(at, 1, ...checked);
-      this.changed();
+  #judge(offer: Offer): Verdict[] {
+    const { firstHandle, isOfChanges } = offer;
+    const verdicts: Verdict[] = [];
+    const elements = "own" in offer ? offer.own : this.remuda.receive(offer.page, this.#shift);
+    for (const [at, element] of elements.entries()) {
+      const verdict =
+        "outbox" in element
+          ? this.#contents.takeOwn(firstHandle + at, element, isOfChanges)
+          : this.#judgeItem(firstHandle + at, element, isOfChanges);
+      if (verdict) verdicts.push({ ...verdict, at });
     }
+    return verdicts;
   }
 
-  #pass(item: Item): void {
-    if (isHole(item)) this.#leap(item.item + 1n);
-    this.#hasPassedOver ||= isHidden(item);
-    if (isUnchecked(item)) {
-      this.#hasUnchecked = true;
-      // The client may have connected since the read.
-      setTimeout(() => this.#recheck().catch(this.#fail));
-    }
-    const place = isPlaced(item) ? placeOf(item) : "";
-    if (place <= this.#passed) return;
-    this.#passed = place;
-    this.#markNewest();
-    this.#hidden = isHidden(item) ? item : undefined;
-    if (this.#hidden) this.changed();
+  #judgeItem(handle: number, item: Item, isOfChanges: boolean): Omit<Verdict, "at"> | null {
+    // The preview of a message whose erasure waits gives way to the message before it.
+    if (this.plan.preview && "record" in item && this.remuda.session.erasing.has(item.messageId)) return { isInvalid: true };
+    const taken = this.#contents.takeItem(handle, item, isOfChanges);
+    const skipped = taken && "reason" in taken ? taken : null;
+    const isReported = !isOfChanges && !this.plan.preview;
+    if (isReported && (skipped || item.kind === "erasure-order")) this.#reports.takeOnce(item, skipped, this.#fail);
+    return skipped ? (skipped.reason === "invalid" ? { isInvalid: true } : null) : (taken as Omit<Verdict, "at"> | null);
   }
 
-  /** Starts again with the latest messages, as on a new device. `loadEarlier` loads the missed ones. */
-  #leap(first: bigint): void {
-    this.messages = [];
-    this.#setSkipped([]);
-    this.#source.rewind(first);
-    this.#hasLeapt = true;
-    this.#hasPassedOver = true;
-    this.#isTrimmed = false;
-    this.hasEarlier = true;
+  #noteGap(item: GapItem): void {
+    this.#gap = { reason: "gap", item, positions: [] };
+    this.#reports.takeOnce(item, this.#gap, this.#fail);
   }
 
-  /** A message's position covers the hidden records after it, also those that come later. */
-  #markNewest(): void {
-    const newest = this.messages.at(-1);
-    if (!newest || !this.#hidden || this.#hidden.item < newest.record.item) return;
-    const position = recordPosition(newest.position) + positionOfRecord(this.#hidden, this.remuda.session);
-    if (position > newest.position) this.messages.splice(-1, 1, { ...newest, position });
-  }
-
-  #prepend(earlier: Message<T>[]): void {
-    this.messages = earlier.concat(this.messages);
-    this.changed();
-  }
-
-  #fill(): void {
-    if (this.#hasReachedEnd) return;
-    this.#hasReachedEnd = true;
-    const filled = this.#makeUp(this.#hasPassedOver && !this.#isTrimmed ? this.#shortfall : 0);
-    const restored = filled.then(() => this.#noteStart()).then(() => this.#restoreStart());
-    restored.catch(unlessOffline).then(() => this.#markCaughtUp(), this.#fail);
-  }
-
-  async #noteStart(): Promise<void> {
-    const { generation } = this.remuda.port;
-    const mark = this.#hasRead ? undefined : await this.#source.mark(this.#end.signal);
-    if (mark !== undefined && generation === this.remuda.port.generation) this.#emptyStart = { mark, generation };
-  }
-
-  /** Whether a new worker may have started the empty list's subscription anew, at a later time. */
-  get #mayHaveMissed(): boolean {
-    if (this.#hasRead || !this.#emptyStart || this.remuda.ended) return false;
-    return this.#emptyStart.generation !== this.remuda.port.generation;
-  }
-
-  /** How many of the latest messages that the list starts with are missing. */
-  get #shortfall(): number {
-    return this.plan.last - this.messages.length;
-  }
-
-  /** Earlier messages make up for the latest records that are none. */
-  async #makeUp(count: number): Promise<void> {
-    if (count > 0) await this.loadEarlier(count, { signal: this.#end.signal });
-  }
-
-  /** Loads the messages that the replaced list had before this one's start. */
-  async #restoreStart(): Promise<void> {
-    const start = this.#formerStart;
-    if (start === undefined) return;
-    const isMissing = ([oldest]: Message<T>[]): boolean =>
-      !oldest || !isThrough(recordPosition(oldest.position), start);
-    while (isMissing(this.messages)) {
-      if ((await this.loadEarlier(undefined, { signal: this.#end.signal })) === 0) break;
-    }
-    const isFormer = ({ position }: Message<T>): boolean =>
-      position.startsWith(start) || isThrough(start, recordPosition(position));
-    const former = this.messages.filter(isFormer);
-    this.#dropOldest(this.messages.length - Math.max(former.length, this.plan.last));
-    this.#formerStart = undefined;
-  }
-
-  #markCaughtUp(): void {
-    if (this.isCaughtUp) return;
-    this.isCaughtUp = true;
-    this.changed();
-  }
-
-  #skip(entry: Skipped): void {
-    const { item } = entry;
-    this.#hasPassedOver ||= isPlaced(item);
-    if (entry.reason === "invalid" && isPlaced(item) && placeOf(item) === this.#passed) this.#hidden = item;
-    if (item.kind === "erasure-order") this.#erase(item);
-    else this.skipped.push(entry);
-    this.changed();
-  }
-
-  /** Leaves the list as a new reader would have it. */
-  #erase(order: ErasureOrderItem): void {
-    const erase = (entry: Skipped): Skipped => {
-      const item = afterOrder(entry.item, order);
-      return item === entry.item ? entry : { reason: "erased", item, positions: entry.positions };
-    };
-    const erased = this.messages.filter(({ record }) => isErasedBy(order, record));
-    this.messages = this.messages.filter(({ record }) => !isErasedBy(order, record));
-    const added = erased.map(
-      ({ record }): Skipped => ({
-        reason: "erased",
-        item: afterOrder(record, order),
-        positions: [record.position],
-      }),
-    );
-    this.#setSkipped(this.skipped.map(erase).concat(added));
-    const missing = this.#isTrimmed ? erased.length : Math.min(erased.length, this.#shortfall);
-    if (this.#hasReachedEnd && !order.isWholeLane) this.#makeUp(missing).catch(unlessOffline).catch(this.#fail);
-  }
-
-  /** The application may hold the array. */
-  #setSkipped(entries: Skipped[]): void {
+  #show(view: View): void {
+    const contents = this.#contents;
+    contents.apply(view);
+    this.#view = view;
+    const { entries } = contents;
+    const isRestored = view.isCaughtUp || view.isRestored || entries.filter(({ message }) => message).length >= this.#former.length;
+    if (isRestored) this.#former = [];
+    this.#shown = this.#former.length > 0 ? withUnsent(this.#former, entries) : entries;
+    // Only a new database undoes a catch-up.
+    this.isCaughtUp = view.isCaughtUp || (this.isCaughtUp && !view.isNew);
+    ({ hasEarlier: this.hasEarlier, hasLater: this.hasLater, hasReadStored: this.hasReadStored } = view);
+    // The application may hold the array.
     this.skipped.length = 0;
-    for (const entry of entries) this.skipped.push(entry);
+    if (this.#gap && !view.hasDropped) this.skipped.push(this.#gap);
+    for (const skipped of contents.skipped) this.skipped.push(skipped);
+    this.#showUnreadable(contents.unreadable);
+    if (view.hasOrphans) this.#eraseOrphans();
+    this.changed();
+    if (view.isComplete) this.#settle?.resolve(true);
   }
+
+  #showUnreadable(entries: readonly OutboxEntry[]): void {
+    const known = new Set(this.unreadable.map(({ entry }) => entry));
+    const hasNew = entries.some(({ entry }) => !known.has(entry));
+    if (hasNew || entries.length !== known.size) this.unreadable = entries;
+    if (!hasNew) return;
+    const meaning = `A message in lane ${this.#lane} was not sent, because this device has lost its key.`;
+    const error = new RemudaError({ code: "encryption/no-key", remedy: "surface", meaning });
+    console.warn(`remuda: ${error.message}`);
+    this.remuda.report(error);
+  }
+
+  #eraseOrphans(): void {
+    const { remuda } = this;
+    const erasing = remuda.session.loadEraser?.().then((eraser) => eraser.eraseOrphans(remuda, this.#lane));
+    erasing?.catch((thrown: unknown) => remuda.ended || remuda.report(thrown));
+  }
+}
+
+/** `messages`, and then those of `entries` that the lane does not show yet. */
+function withUnsent<T>(messages: ListedMessage<T>[], entries: ListedMessage<T>[]): ListedMessage<T>[] {
+  const keys = new Set(messages.map(({ key }) => key));
+  return messages.concat(entries.filter(({ message, key }) => !message && !keys.has(key)));
 }

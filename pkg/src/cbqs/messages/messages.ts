@@ -1,36 +1,27 @@
 /**
  * The body of `Remuda.messages`. This folder runs in the page, and turns the records of one lane into messages.
  *
- * 1. A reader opens a subscription at the requested start. The worker decrypts its records and judges their authors.
+ * 1. The reader in the worker chooses the records, decrypts them and judges their authors.
  * 2. The page parses each record. It skips one that is no message, and passes that to `onSkip`.
  * 3. An iterator gives each message once, and ends at `through` if that is set.
- * 4. A list also has the user's unsent messages, and loads earlier ones on request.
- *    `conversation/` applies the edits and reactions of the lane's companion to it.
+ * 4. The worker keeps a list, with the user's unsent messages, the edits and the reactions. The page keeps its contents.
  * 5. A reader ends with its iterator, its signal or its client.
  */
-import { type Abortable, abortable } from "../../common/abort.js";
+import type { Abortable } from "../../common/abort.js";
 import { RemudaError } from "../../common/error.js";
-import type { ItemIterator } from "../../runtime/items.js";
-import { authorError } from "../author-error.js";
-import type { ErasureOrderItem } from "../erasure-types.js";
 import type { HistoryOptions } from "../page/pager.js";
-import { patiently } from "../page/patiently.js";
 import type { Remuda, SubscribeOptions } from "../page/remuda.js";
 import type { Subscription } from "../page/subscription.js";
 import type { AppendTicket } from "../page/ticket.js";
-import type { AppendRecord, Item } from "../types.js";
+import type { ReadPlan } from "../reader-types.js";
+import type { AppendRecord } from "../types.js";
 import { loadCalls, type MessageActions, messageActions } from "./conversation/actions.js";
 import type { ChangesOptions, MessageChange } from "./conversation/change-loop.js";
 import { type ListedMessages, listMessages } from "./listed-messages.js";
 import type { Decodable, Message, Parse, Skipped } from "./message.js";
 import { decodeRecord, encodeData } from "./message.js";
-import { MessageFilter } from "./message-filter.js";
-import { readItems, unlessClosed } from "./message-items.js";
-import { prepareLatest } from "./message-latest.js";
-import type { ListListener, ListSource } from "./message-list.js";
-import { NEAR_END, type Reader, readRange, toPosition, toRange } from "./message-range.js";
-import { isHole } from "./placed.js";
-import { markAt, presentEnd, untilPassed } from "./range-end.js";
+import { MessageLoop } from "./message-loop.js";
+import { NEAR_END, toPosition, toRange } from "./message-range.js";
 
 /** Options of `Remuda.messages`. Unlike in `subscribe`, `from` defaults to `"start"` on both classes, and `onGap` to `"accept"`. */
 export interface MessagesOptions<T> extends HistoryOptions, Omit<SubscribeOptions, "after"> {
@@ -81,7 +72,7 @@ export async function openMessages<T>(
   lane: string,
   options?: MessagesOptions<T>,
 ): Promise<Messages<T>> {
-  const { subscription, loadEarlier, [Symbol.asyncIterator]: iterator } = openReader(remuda, lane, options);
+  const loop = new MessageLoop(remuda, lane, options ?? {}, planReader(remuda, lane, options));
   const parse = options?.parse;
   const chat = { remuda, lane, parse };
   const isAround = options?.around !== undefined;
@@ -91,9 +82,9 @@ export async function openMessages<T>(
     throw RemudaError.client("client/invalid-argument", "`around` is for `list()`; a loop starts with `after`");
   };
   return {
-    subscription,
-    loadEarlier: isAround ? async () => refuse() : loadEarlier,
-    [Symbol.asyncIterator]: isAround ? refuse : iterator,
+    subscription: loop.subscription,
+    loadEarlier: async (count, given) => (isAround ? refuse() : loop.loadEarlier(count, given)),
+    [Symbol.asyncIterator]: () => (isAround ? refuse() : loop.iterate()),
     append: async (data, { signal, ...record } = {}) =>
       remuda.append({ ...record, lane, payload: encodeData(data, parse) }, signal && { signal }),
     list: () => listMessages(remuda, lane, options),
@@ -114,193 +105,37 @@ export async function openMessages<T>(
  */
 export const LISTS = { messageActions, toPosition, loadCalls };
 
-/** The one reader of messages. */
-export function openReader<T>(
-  remuda: Remuda,
-  lane: string,
-  options: MessagesOptions<T> | undefined,
-  listener?: ListListener<T>,
-): ListSource<T> & Pick<Messages<T>, "subscription"> {
+/** The subscription of a loop or a list, and the part of its items that they read. */
+export interface ReaderPlan {
+  subscription: Parameters<Remuda["subscribe"]>[0] & { after: bigint | number };
+  plan: ReadPlan;
+}
+
+/** Throws `client/invalid-argument`. */
+export function planReader<T>(remuda: Remuda, lane: string, options: MessagesOptions<T> | undefined): ReaderPlan {
+  const { session } = remuda;
   const { parse, onSkip, from, after, through, around: _, onGap = "accept", ...rest } = options ?? {};
   for (const [name, value] of Object.entries({ parse, onSkip }))
     if (value !== undefined && typeof value !== "function")
       throw RemudaError.client("client/invalid-argument", `\`${name}\` must be a function, not this ${typeof value}`);
-  const range = toRange({ from, after, through }, remuda.session);
-  const afterItem = range.after ? 0 : ((after ?? 0) as bigint);
-  const spec = { ...rest, lanes: [remuda.checkLane(lane)], after: afterItem, onGap };
-  const start = range.after ? NEAR_END : (from ?? "start");
-  const wantsLatest = typeof from === "object" && from !== null && !after;
-  // A hole hides the erasure orders in it. Only an owner's facts announce them otherwise.
-  const leaping = wantsLatest && remuda.session.facts ? { mayLeap: true as const } : {};
-  const isLatest = through === "now" && wantsLatest;
-  const subscription = remuda.subscribe({ ...spec, from: start, ...(listener && !through && leaping) });
-  const filter = new MessageFilter(remuda.session, parse, (skipped) => {
-    listener?.onSkip(skipped);
-    if (onSkip) onSkip(skipped);
-    else reportSkip(remuda, lane, skipped);
-  });
-  const toMessages = (item: Item): Message<T>[] => {
-    listener?.onItem(item);
-    return isHole(item) ? [] : filter.take(item);
-  };
-  // Only the application's `onSkip` needs the positions of an order.
-  const locate = async (items: Item[], signal?: AbortSignal, source = subscription): Promise<void> => {
-    const find = (order: ErasureOrderItem): Promise<string[]> => {
-      const ask = (): Promise<string[]> => source.erasedPositions(order, signal && { signal });
-      // A reader that resumes may have handled a record which the device no longer stores. Others must work offline.
-      return after && !listener ? patiently(remuda, ask, signal) : ask().catch(noneIfUnreachable);
-    };
-    if (onSkip) await filter.locate(items, find);
-  };
-  const itemsOf = (source: Subscription, signal: AbortSignal): ItemIterator => {
-    if (through === "now") {
-      const goal = presentEnd(remuda, source, lane, signal);
-      const items: ItemIterator = source.iterateTowards({
-        goal,
-        onReached: () => void items.return(),
-        holdsBack: remuda,
-      });
-      return items;
-    }
-    if (!listener) return source[Symbol.asyncIterator]();
-    const prepend = async (earlier: Item[]): Promise<void> => {
-      await locate(earlier, signal);
-      listener.onEarlier(earlier.flatMap(toMessages));
-    };
-    const caughtUp = range.after || range.through ? source.caughtUp({ signal }) : source.fillList(prepend, signal);
-    const goal = caughtUp.then((isCaughtUp) => () => isCaughtUp);
-    return source.iterateTowards({ goal, onReached: listener.onCaughtUp });
-  };
-  // A list shows an unchecked message, and judges it again later. An iterator gives each message once.
-  const reading = { itemsOf, waitsForAuthors: !listener };
-  const catchUp = (signal: AbortSignal): AsyncIterable<Item> =>
-    readItems(remuda, remuda.subscribe({ ...spec, from: start, ...leaping }), reading, signal);
-  const prepare = isLatest ? prepareLatest(remuda, subscription, from.last, catchUp) : undefined;
+  const range = toRange({ from, after, through }, session);
+  const wantsLatest = through === "now" && typeof from === "object" && !after;
   return {
-    subscription,
-    ...pageBackwards(remuda, subscription, { locate, toMessages }, prepare),
-    async reread(number) {
-      const items = await subscription.loadEarlier(1, { before: number + 1n });
-      return items.filter(({ item }) => item === number).flatMap(toMessages);
+    subscription: {
+      ...rest,
+      lanes: [remuda.checkLane(lane)],
+      after: range.position ? 0 : ((after ?? 0) as bigint),
+      from: range.position ? NEAR_END : (from ?? "start"),
+      onGap,
+      // A hole hides the erasure orders in it. Only an owner's facts announce them otherwise.
+      ...(wantsLatest && session.facts && { mayLeap: true }),
     },
-    async mark(signal) {
-      if (from !== "now" || !(await subscription.caughtUp({ signal }))) return undefined;
-      return markAt(remuda.session, await subscription.boundary({ signal }));
-    },
-    ...(range.after && {
-      loadEarlier: () =>
-        Promise.reject(RemudaError.client("client/invalid-argument", "a position has no `loadEarlier`")),
-    }),
-    [Symbol.asyncIterator]() {
-      const end = new AbortController();
-      const signal = rest.signal ? AbortSignal.any([rest.signal, end.signal]) : end.signal;
-      let current = subscription;
-      const open = (from: HistoryOptions["from"] = start): Reader => {
-        const source = from === start ? subscription : remuda.subscribe({ ...spec, from });
-        current = source;
-        const read = (until: AbortSignal): Reader["items"] => readItems(remuda, source, reading, until);
-        if (!range.through) return { subscription: source, items: read(signal) };
-        const bounds = { afterItem, through: range.through, isNearEnd: from === NEAR_END };
-        return { subscription: source, items: untilPassed(remuda, source, read, bounds, signal) };
-      };
-      const decoding = { locate: (items: Item[]) => locate(items, signal, current), toMessages };
-      return iterate(remuda, readRange(remuda, open, range, signal, prepare), end, decoding);
-    },
-  };
-}
-
-interface Decoding<T> {
-  /** Prepares the orders among these items for `toMessages`. */
-  locate(items: Item[], signal?: AbortSignal): Promise<void>;
-  toMessages(item: Item): Message<T>[];
-}
-
-function noneIfUnreachable(error: RemudaError): string[] {
-  if (error?.remedy !== "retry") throw error;
-  return [];
-}
-
-/** Other skipped records may be no messages at all, so only `onSkip` gets them. */
-function reportSkip(remuda: Remuda, lane: string, { reason }: Skipped): void {
-  if (reason === "author") remuda.report(authorError("client/author-rejected", `a message in lane ${lane}`));
-  if (reason !== "gap") return;
-  const error = RemudaError.client("client/messages-missing", `lane ${lane}`);
-  console.warn(`remuda: ${error.message}`);
-  remuda.report(error);
-}
-
-function iterate<T>(
-  remuda: Remuda,
-  items: AsyncIterable<Item>,
-  end: AbortController,
-  { locate, toMessages }: Decoding<T>,
-): AsyncIterableIterator<Message<T>> {
-  async function* generate(): AsyncGenerator<Message<T>, undefined> {
-    try {
-      for await (const item of items) {
-        if (item.kind === "erasure-order") await locate([item]);
-        yield* toMessages(item);
-      }
-    } catch (thrown) {
-      if (!end.signal.aborted) unlessClosed(remuda)(thrown);
-    }
-  }
-  const messages = generate();
-  const finish = messages.return.bind(messages);
-  return Object.assign(messages, {
-    // A generator would take `return` only after its next message.
-    return() {
-      end.abort();
-      return finish(undefined);
-    },
-  });
-}
-
-/** Loads further pages in place of skipped records. */
-function pageBackwards<T>(
-  remuda: Remuda,
-  subscription: Subscription,
-  { locate, toMessages }: Decoding<T>,
-  prepare?: (signal?: AbortSignal) => Promise<unknown>,
-): Pick<ListSource<T>, "loadEarlier" | "rewind"> {
-  /** The subscription gives each item once, so the messages of a call that failed wait for the next. */
-  const found: Message<T>[] = [];
-  /** Set once a list has dropped its oldest messages. */
-  let before: bigint | undefined;
-  let turn: Promise<unknown> = Promise.resolve();
-  const load = async (count: number, signal: AbortSignal | undefined): Promise<Message<T>[]> => {
-    if (prepare) await prepare(signal);
-    try {
-      for (let isFull = true; isFull && (found.length === 0 || found.length < count); ) {
-        const missing = found.length > 0 ? count - found.length : count;
-        const asked = before;
-        const items = await subscription.loadEarlier(missing, {
-          ...(signal && { signal }),
-          ...(before !== undefined && { before }),
-        });
-        await locate(items, signal);
-        // The list has got another start meanwhile.
-        if (asked !== before) continue;
-        if (before !== undefined) before = items[0]?.item ?? before;
-        found.unshift(...items.flatMap(toMessages));
-        isFull = items.length >= missing;
-      }
-    } catch (thrown) {
-      const isOffline = (thrown as RemudaError | null)?.remedy === "retry" && remuda.status.connection !== "open";
-      if (found.length === 0 || !isOffline) throw thrown;
-    }
-    signal?.throwIfAborted();
-    return found.splice(-count);
-  };
-  return {
-    loadEarlier(count = 50, { signal } = {}) {
-      const loaded = turn.then(() => load(count, signal));
-      turn = Promise.allSettled([loaded]);
-      return abortable({ signal }, () => loaded);
-    },
-    rewind(item) {
-      found.length = 0;
-      before = item;
+    plan: {
+      ...range,
+      isSuccessor: session.streams !== undefined && Boolean(range.position || range.through),
+      waitsForKeys: true,
+      // An iterator gives each message once, so it waits until it can judge the author.
+      waitsForAuthors: Boolean(session.authors?.source.fetch),
     },
   };
 }

@@ -1,5 +1,6 @@
 /** A message's position, as `spec/CHANGES.md` defines it. */
 import { NEVER, type PlaceKey } from "../../common/place.js";
+import type { LineageStream } from "../reader-types.js";
 
 /** The stream in which a record was first appended, and its place there. */
 export interface Origin {
@@ -17,6 +18,8 @@ export interface Lineage {
   readonly currentForm?: ((position: string) => string) | undefined;
   /** Set with `originOf`. Gives the result of {@link placeOfPosition}. */
   readonly placeOf?: ((position: string) => PlaceKey | undefined) | undefined;
+  /** Set with `originOf`. Gives the predecessors, oldest first, and then this stream. */
+  readonly streams?: (() => LineageStream[]) | undefined;
 }
 
 /** A message's position may end with a second one. That is of the last hidden record which directly follows it. */

@@ -1,15 +1,18 @@
 /** The part of a subscription's history that one `Subscription` gives: where it starts, and paging backwards from there. */
 
+import { abortable } from "../../common/abort.js";
 import { invalid } from "../../common/arguments.js";
+import { Backoff } from "../../common/backoff.js";
 import { RemudaError } from "../../common/error.js";
-import type { PlaceKey } from "../../common/place.js";
 import { limited } from "../../common/scheduling.js";
 import type { ItemSource } from "../../runtime/items.js";
-import type { Preceding } from "../item-page.js";
+import type { PackedPage } from "../item-page.js";
 import { noteHidden } from "../messages/message.js";
-import { isHole, isPlaced, placeAfter } from "../messages/placed.js";
-import type { Failure, Item, SubscriptionSpec, SubscriptionStatus } from "../types.js";
-import { patiently } from "./patiently.js";
+import { isPlaced } from "../messages/placed.js";
+import type { Next, ReadPlan, ReadRequest, Step } from "../reader-types.js";
+import { hasExpired } from "../statuses.js";
+import type { Failure, Item, SubscriptionSpec } from "../types.js";
+import { type Numbers, OWN_NUMBERS } from "./numbering.js";
 import type { Port } from "./port.js";
 import type { Remuda } from "./remuda.js";
 
@@ -40,144 +43,108 @@ export interface HistoryOptions {
   mayLeap?: true;
 }
 
-/** The stored items of a subscription, in both directions. */
-export interface HistorySource extends ItemSource {
-  readBefore(key: string, before: bigint, count: number): Promise<Preceding<Item[]>>;
+/** The client's part of a subscription's iterators. */
+export type Holding = Omit<ItemSource, "read">;
+
+/** A reader between two steps. */
+export interface Bookmark {
+  /** The application's `after`. */
+  after: bigint;
+  cursor?: Uint8Array;
+  hasStart?: boolean;
+  hasEnded?: boolean;
 }
 
+export interface Page {
+  items: Item[];
+  next: Next;
+  bookmark: Bookmark;
+}
+
+/** Takes a step. `after` is the reader's start, if the page knows it. */
+type Read = (after?: bigint) => Promise<Step>;
+type Begun = Step & { hasStart: boolean; gap?: Item | null | undefined };
+
 const MAX_COUNT = 10_000;
-/** An iterator fills a hole by this many records at a time. */
-const FILLED_RECORDS = 2_048;
+/** The pauses of a reader whose requests fail. */
+export const RETRIES = { firstMs: 1_000, longestMs: 2_000 };
 
-/** A repeat takes no place among the latest records. */
-const countRecords = (items: Item[]): number => items.filter((item) => isPlaced(item) && !("isRepeat" in item)).length;
+export function checkCount(count: number): number {
+  if (!Number.isInteger(count) || count < 1 || count > MAX_COUNT) throw invalid("count", "1 to 10,000", count);
+  return count;
+}
 
-export class Pager implements ItemSource {
-  readonly #port: Port<"acceptGap" | "boundary" | "fillHole" | "isPruned" | "loadEarlier">;
-  /** The item that iterators start after. With `from: { last }` it is unknown until those records are stored. */
+export class Pager {
+  readonly #port: Port<"acceptGap" | "readOn" | "readEarlier">;
+  /** With `from: { last }`, the stored item that iterators start after. It is unknown until those records are stored. */
   #start: bigint | undefined;
-  #isNew: boolean | undefined;
-  /** The items after `#start`, while a read waits for the search that has found them. */
-  #latest: Item[] | undefined;
-  #waitingReads = 0;
-  #mayLeap: boolean;
-  #holders = 0;
+  /** How many records that start lacks. It is 0 once the application pages backwards itself. */
+  #shortfall: number | undefined;
   /** The oldest item that was given. */
   #oldest: bigint | undefined;
   /** A gap of a recovery has the number of the item before it. The first page before that gap includes that item. */
   #gapItem: bigint | undefined;
-  /** How many records the start of `from: { last }` lacks. It is 0 once the application pages backwards itself. */
-  #shortfall: number | undefined;
-  #turn: Promise<unknown> = Promise.resolve();
-  readonly #inTurn = limited(1);
+  /** Searches take turns, so that a second caller gets the start that the first has found. */
+  readonly #searches = limited(1);
+  /** Loads take turns, so that two of them never give the same items. */
+  readonly #loads = limited(1);
 
   constructor(
-    private readonly client: Remuda,
+    readonly client: Remuda,
     readonly spec: SubscriptionSpec & HistoryOptions,
-    private readonly items: HistorySource,
+    readonly holding: Holding,
     private readonly after: bigint | number,
     private readonly onGap: HistoryOptions["onGap"] = "fail",
   ) {
     if (onGap !== "fail" && onGap !== "accept") throw invalid("onGap", '"fail" or "accept"', onGap);
     this.#port = client.port;
-    this.#mayLeap = Boolean(spec.mayLeap);
   }
 
-  async acquire(): Promise<string> {
-    const key = await this.items.acquire();
-    this.#holders += 1;
-    return key;
-  }
-
-  release(key: string): void {
-    this.#holders -= 1;
-    this.items.release(key);
-  }
-
-  isPruned(key: string, after: bigint): Promise<boolean> {
-    return this.#port.call("isPruned", [key, after]);
-  }
-
-  /** The reader gets every later record, because the user may be looking at the earlier ones. */
-  stopLeaping(): void {
-    this.#mayLeap = false;
-  }
-
-  isClosed(): boolean {
-    return this.items.isClosed();
-  }
-
-  watch(key: string, changed: () => void): () => void {
-    const unwatch = this.items.watch(key, changed);
-    const unwatchStatus = this.client.statuses.watch(key, () => this.#start === undefined && changed());
-    return () => {
-      unwatch();
-      unwatchStatus();
-    };
+  numbers(key: string): Numbers {
+    return this.client.session.numbering?.of(key, this.spec) ?? OWN_NUMBERS;
   }
 
   failure(key: string): Failure | null {
-    const { state, floor = null, failure } = this.#status(key) ?? {};
-    const hasExpired = state === "failed" && floor !== null && failure?.code === "provider/cursor-too-old";
-    if (this.onGap === "fail" || !hasExpired || this.client.status.halted) return this.items.failure(key);
-    this.#port.call("acceptGap", [key]).catch((thrown) => this.isClosed() || this.client.report(thrown));
+    const isAccepted = this.onGap === "accept" && hasExpired(this.client.statuses.get(key));
+    if (!isAccepted || this.client.status.halted) return this.holding.failure(key);
+    this.#port.call("acceptGap", [key]).catch((thrown) => this.holding.isClosed() || this.client.report(thrown));
     return null;
   }
 
-  async read(key: string, after: bigint, maxBytes: number): Promise<Item[]> {
-    this.#waitingReads += 1;
-    const start = await this.#findStart(key).finally(() => this.#waitingReads--);
-    const latest = this.#latest;
-    this.#latest = undefined;
-    if (start === undefined) return [];
-    const { from } = this.spec;
-    const isFirstPage = typeof from === "object" && after === 0n;
-    const gap = isFirstPage ? await this.client.session.gapBefore?.(key, start, from.last) : null;
-    if (gap) {
-      this.#gapItem = gap.item;
-      return [gap];
-    }
-    return noteHidden(isFirstPage && latest?.length ? latest : await this.#readOn(key, after || start, maxBytes));
-  }
-
-  /** Only a reader that leaps gets a hole, as the first item of a page. Any other gets the records in it. */
-  async #readOn(key: string, after: bigint, maxBytes: number): Promise<Item[]> {
-    while (this.#holders > 0) {
-      const page = await this.items.read(key, after, maxBytes);
-      const holes = page.filter(isHole);
-      const hole = holes.at(this.#mayLeap ? -1 : 0);
-      if (!hole) return page;
-      if (this.#mayLeap) {
-        this.#shortfall = 0;
-        return page.slice(page.indexOf(hole));
-      }
-      if (hole !== page[0]) return page.slice(0, page.indexOf(hole));
-      await patiently(this.client, async () => {
-        await this.#until(key, undefined, () => this.client.status.connection === "open");
-        if (this.#holders > 0) await this.#port.call("fillHole", [this.spec, hole.hole, FILLED_RECORDS]);
-      });
-    }
-    return [];
+  /** One step of the reader in the worker. */
+  async step(key: string, plan: ReadRequest, from: Bookmark): Promise<Page> {
+    const last = from.after === 0n ? this.#last : undefined;
+    const read: Read = (after) => {
+      const request = { ...plan, last, after, cursor: from.cursor };
+      return this.#port.call("readOn", [key, this.spec, request]).catch(this.client.explain);
+    };
+    let begun: Begun;
+    if (from.hasStart) begun = { ...(await read()), hasStart: true };
+    else if (last === undefined) begun = await this.#beginAfter(key, from.after, read);
+    else begun = await this.#beginLatest(key, last, plan.position ? read : () => this.#readLatest(read));
+    const { page, next, cursor, gap, hasStart } = begun;
+    const items = await this.#receive(key, page);
+    const bookmark = { after: from.after, cursor, hasStart, hasEnded: next === "end" || next === "from-start" };
+    return { items: gap ? [gap, ...items] : items, next, bookmark };
   }
 
   async caughtUp(key: string, signal?: AbortSignal): Promise<boolean> {
-    await this.#until(key, signal, () => this.#hasCaughtUp(key));
-    return this.#status(key)?.caughtUp === true;
+    for (;;) {
+      const { caughtUp = false } = this.client.statuses.get(key) ?? {};
+      if (caughtUp !== false) return caughtUp === true;
+      await this.#untilChanged(key, this.statusCheck(key), signal);
+    }
   }
 
-  reach(key: string, place: PlaceKey, signal: AbortSignal): Promise<void> {
-    return this.#until(key, signal, () => placeAfter(this.#status(key)?.boundary ?? null) > place);
-  }
-
-  whenConnected(key: string, signal: AbortSignal): Promise<void> {
-    return this.#until(key, signal, () => this.client.status.connection === "open");
-  }
-
-  loadEarlier(key: string, count: number, before: bigint | undefined, signal?: AbortSignal): Promise<Item[]> {
-    if (!Number.isInteger(count) || count < 1 || count > MAX_COUNT) throw invalid("count", "1 to 10,000", count);
+  /** `plan` is that of the iterators, whose start the first call continues. */
+  loadEarlier(key: string, count: number, before?: bigint, signal?: AbortSignal, plan: ReadPlan = {}): Promise<Item[]> {
+    checkCount(count);
     this.#shortfall = 0;
-    this.stopLeaping();
-    return this.#loadPage(key, count, before, signal);
+    return this.#loads(async () => {
+      const given = before !== undefined && before === this.#gapItem ? before + 1n : before;
+      const front = given ?? this.#oldest ?? (await this.#firstItem(key, plan, signal));
+      return this.#loadPage(key, count, front, signal, given === undefined);
+    });
   }
 
   /**
@@ -185,11 +152,16 @@ export class Pager implements ItemSource {
    * A failure gives no items, and a later call tries again.
    */
   async loadShortfall(key: string, signal?: AbortSignal): Promise<Item[]> {
-    if ((await this.#findStart(key)) === undefined || !this.#shortfall) return [];
+    if (this.#last === undefined) return [];
+    if (this.#start === undefined) await this.step(key, {}, { after: 0n });
     try {
-      const found = await this.#loadPage(key, this.#shortfall, undefined, signal);
-      this.#shortfall = Math.max(0, this.#shortfall - countRecords(found));
-      return found;
+      return await this.#loads(async () => {
+        const missing = this.#shortfall;
+        if (!missing) return [];
+        const found = await this.#loadPage(key, missing, this.#oldest ?? (await this.#firstItem(key, {})), signal, true);
+        this.#shortfall &&= Math.max(0, missing - found.filter((item) => isPlaced(item) && !("isRepeat" in item)).length);
+        return found;
+      });
     } catch (thrown) {
       signal?.throwIfAborted();
       // An error with evidence is reported already, and the status shows a lost connection.
@@ -198,112 +170,94 @@ export class Pager implements ItemSource {
     }
   }
 
-  #loadPage(key: string, count: number, before: bigint | undefined, signal?: AbortSignal): Promise<Item[]> {
-    // Calls take turns, so that two of them never give the same items.
-    const loaded = this.#turn.then(async () => {
-      if ((await this.#findStart(key)) === undefined) await this.caughtUp(key, signal);
-      const given = before !== undefined && before === this.#gapItem ? before + 1n : before;
-      const from = given ?? this.#oldest ?? ((await this.#findStart(key)) ?? 0n) + 1n;
-      const found = await this.#before(key, from, count, signal);
+  /** Returns a function that says whether the connection or the subscription's status has changed since this call. */
+  statusCheck(key: string): () => boolean {
+    const { statuses, status } = this.client;
+    const seen = statuses.get(key);
+    return () => statuses.get(key) !== seen || this.client.status.connection !== status.connection;
+  }
+
+  get #last(): number | undefined {
+    const { from } = this.spec;
+    return typeof from === "object" && !this.after ? from.last : undefined;
+  }
+
+  async #beginAfter(key: string, after: bigint, read: Read): Promise<Begun> {
+    const start = await this.numbers(key).resume(after);
+    return { ...(await read(start?.after)), hasStart: start !== null, gap: start?.gap };
+  }
+
+  async #beginLatest(key: string, last: number, read: Read): Promise<Begun> {
+    const step = await read();
+    if (step.start === null) return { ...step, hasStart: false };
+    const gap = await this.numbers(key).gapBefore(step.start, last);
+    if (gap) this.#gapItem = gap.item;
+    return { ...step, hasStart: true, gap };
+  }
+
+  #readLatest(read: Read): Promise<Step> {
+    return this.#searches(async () => {
+      const step = await read(this.#start);
+      if (this.#start === undefined && step.start !== null) {
+        this.#start = step.start;
+        this.#shortfall ??= step.shortfall;
+      }
+      return { ...step, start: this.#start ?? null };
+    });
+  }
+
+  /** The number of the first item that iterators give. */
+  async #firstItem(key: string, plan: ReadPlan, signal?: AbortSignal): Promise<bigint> {
+    if (this.#last === undefined) return BigInt(this.after) + 1n;
+    const backoff = new Backoff(RETRIES, this.client);
+    for (let bookmark: Bookmark = { after: 0n }; this.#start === undefined; ) {
+      const hasChanged = this.statusCheck(key);
+      const page = await this.step(key, plan, bookmark);
+      ({ bookmark } = page);
+      if (page.next === "retry") await backoff.wait({ signal });
+      else if (this.#start === undefined && page.next !== "now") await this.#untilChanged(key, hasChanged, signal);
+    }
+    return (await this.numbers(key).shift()).raise(this.#start + 1n);
+  }
+
+  async #loadPage(
+    key: string,
+    count: number,
+    before: bigint,
+    signal: AbortSignal | undefined,
+    continues: boolean,
+  ): Promise<Item[]> {
+    for (;;) {
+      const hasChanged = this.statusCheck(key);
+      const stored = (await this.numbers(key).shift()).lower(before);
+      const page = await this.#port.call("readEarlier", [key, this.spec, stored, count], signal).catch(this.client.explain);
+      if (!page) {
+        await this.#untilChanged(key, hasChanged, signal);
+        continue;
+      }
+      const found = await this.#receive(key, page);
       // A caller who has given up gets no items, so the next call must.
       signal?.throwIfAborted();
       if (found.length > 0) this.#gapItem = undefined;
-      if (before === undefined) this.#oldest = found[0]?.item ?? from;
-      return noteHidden(found);
-    });
-    this.#turn = Promise.allSettled([loaded]);
-    return loaded;
-  }
-
-  #status(key: string): SubscriptionStatus | undefined {
-    return this.client.statuses.get(key);
-  }
-
-  #hasCaughtUp(key: string): boolean {
-    const status = this.#status(key);
-    return status !== undefined && status.caughtUp !== false;
-  }
-
-  /** Searches take turns, so that a second caller gets the start that the first has found. */
-  async #findStart(key: string): Promise<bigint | undefined> {
-    return this.#start ?? this.#inTurn(() => this.#searchStart(key));
-  }
-
-  async #searchStart(key: string): Promise<bigint | undefined> {
-    const { from } = this.spec;
-    if (typeof from !== "object" || this.after) this.#start ??= BigInt(this.after);
-    else if (this.#start === undefined) {
-      const isComplete = this.#hasCaughtUp(key);
-      if (this.#isNew && !isComplete) return undefined;
-      const boundary = await this.#port.call("boundary", [key]);
-      this.#isNew ??= !boundary;
-      if (this.#isNew && !isComplete) return undefined;
-      const end = (boundary?.lastItem ?? 0n) + 1n;
-      const { page, lack } = await this.items.readBefore(key, end, from.last);
-      // An iterator cannot give the records from before the subscription's start.
-      const stored = page.filter(({ item }) => item > 0n);
-      const lacksNone = stored.length === 0 || (lack === null && stored.length === page.length);
-      this.#start ??= (stored[0]?.item ?? end) - 1n;
-      this.#shortfall ??= lacksNone ? 0 : from.last - countRecords(stored);
-      if (this.#waitingReads > 0) this.#latest = stored;
-    }
-    return this.#start;
-  }
-
-  /** The items before one, back to `count` records. The provider has those that are not stored. */
-  async #before(key: string, before: bigint, count: number, signal?: AbortSignal): Promise<Item[]> {
-    const { client } = this;
-    let found: Item[] = [];
-    for (;;) {
-      const { page, lack } = await this.items.readBefore(key, found[0]?.item ?? before, count - countRecords(found));
-      found = page.concat(found);
-      if (lack === "gone") throw RemudaError.client("client/items-gone", `no item precedes ${before}`);
-      try {
-        if (lack === null || !(await this.#fetch(key, lack, count - countRecords(found), signal))) return found;
-      } catch (thrown) {
-        if ((thrown as RemudaError).evidence) client.report(thrown);
-        // A connected caller takes a short page for the start of the history.
-        const isOffline = client.status.connection !== "open";
-        if (found.length > 0 && isOffline && (thrown as RemudaError).remedy === "retry") return found;
-        throw thrown;
-      }
+      if (continues) this.#oldest = found[0]?.item ?? before;
+      return found;
     }
   }
 
-  /** Stores about `count` more records. Returns false at the start of the retained history. */
-  async #fetch(key: string, lack: "earlier" | bigint, count: number, signal?: AbortSignal): Promise<boolean> {
-    const { client } = this;
-    const hasPosition = (): boolean => client.status.connection === "open" && Boolean(this.#status(key)?.boundary);
-    const isStuck = (): boolean => client.status.connection === "waiting" || Boolean(this.failure(key));
-    await this.#until(key, signal, () => hasPosition() || this.#hasCaughtUp(key) || isStuck());
-    if (lack !== "earlier") {
-      await this.#port.call("fillHole", [this.spec, lack, count], signal);
-      return true;
-    }
-    const { caughtUp, boundary } = this.#status(key) ?? {};
-    // An empty lane gives no position, and only a range read can say that it is caught up.
-    const isFromStart = this.spec.verification === "receipts" && (this.spec.from ?? "start") === "start";
-    if (!boundary && (caughtUp || (caughtUp === null && isFromStart))) return false;
-    return this.#port.call("loadEarlier", [this.spec, count], signal);
+  async #receive(key: string, page: PackedPage): Promise<Item[]> {
+    return noteHidden(this.client.receive(page, await this.numbers(key).shift()));
   }
 
-  /** Waits for a status of this subscription. Until then, it throws the failure that ends it. */
-  async #until(key: string, signal: AbortSignal | undefined, isDone: () => boolean): Promise<void> {
-    let wake = (): void => undefined;
-    const onChange = (): void => wake();
-    const unwatch = this.client.statuses.watch(key, onChange);
-    signal?.addEventListener("abort", onChange);
-    try {
-      while (!isDone()) {
-        signal?.throwIfAborted();
-        const failure = this.failure(key);
-        if (failure) throw RemudaError.fromFailure(failure);
-        if (this.client.status.connection === "closed") throw RemudaError.client("client/closed");
-        await new Promise<void>((resolve) => (wake = resolve));
-      }
-    } finally {
-      unwatch();
-      signal?.removeEventListener("abort", onChange);
-    }
+  /** Waits for another status of this subscription. It throws the failure that ends it. */
+  async #untilChanged(key: string, hasChanged: () => boolean, signal: AbortSignal | undefined): Promise<void> {
+    const failure = this.failure(key);
+    if (failure) throw RemudaError.fromFailure(failure);
+    if (this.client.status.connection === "closed") throw RemudaError.client("client/closed");
+    let unwatch = (): void => undefined;
+    const changed = (): Promise<void> =>
+      new Promise((resolve) => {
+        unwatch = this.client.statuses.watch(key, resolve);
+      });
+    if (!hasChanged()) await abortable({ signal }, changed).finally(() => unwatch());
   }
 }

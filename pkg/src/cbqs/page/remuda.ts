@@ -26,7 +26,6 @@ import type { ItemSource, Numbered } from "../../runtime/items.js";
 import type { Spawn } from "../../runtime/supervisor.js";
 import { Supervisor } from "../../runtime/supervisor.js";
 import { UNKNOWN } from "../options.js";
-import type { AnySpec } from "../options.js";
 import { authorError } from "../author-error.js";
 import { answerForAuthors } from "./certificates.js";
 import { type ConsumeOptions, consume } from "./consume.js";
@@ -38,6 +37,7 @@ import type {
   DeliveryStateEvent,
   GroupEvent,
   GroupName,
+  GroupSpec,
   UndecryptableEvent,
 } from "../group-types.js";
 import type { PushListener } from "../../runtime/pushed.js";
@@ -46,7 +46,10 @@ import { encryptingReasons } from "./reason-cipher.js";
 import { Requests } from "./requests.js";
 import { notePositions, positionOfRecord, withPosition } from "../messages/message.js";
 import { LISTS, type Messages, type MessagesOptions, openMessages } from "../messages/messages.js";
-import { type HistoryOptions, type HistorySource, Pager } from "./pager.js";
+import { NO_SHIFT, type Shift } from "./numbering.js";
+import { type HistoryOptions, type Holding, Pager } from "./pager.js";
+import { readerCalls } from "./reader-calls.js";
+import { steppedSource } from "./stepped-source.js";
 import { Subscription } from "./subscription.js";
 import { TailIterator } from "./tail.js";
 import { AppendTicket } from "./ticket.js";
@@ -57,12 +60,12 @@ import type { StreamMethods } from "../worker/methods.js";
 import { invalid, toCount, toOptions, toU64 } from "../../common/arguments.js";
 import { lockName } from "../../runtime/locks.js";
 import { persistQuietly } from "../../runtime/page-life.js";
-import type { OwnMessages } from "../messages/own-messages.js";
-import { unpack } from "../item-page.js";
+import type { ListPage } from "../list-types.js";
+import { type PackedPage, unpack } from "../item-page.js";
 import type { ClientPort } from "./port.js";
 import { type Session, whileHeld } from "./session.js";
 import { Setup } from "./setup.js";
-import { newlyFailed, Statuses } from "./statuses.js";
+import { newlyFailed, Statuses } from "../statuses.js";
 import type {
   AppendEvent,
   AppendRecord,
@@ -141,8 +144,8 @@ export class Remuda extends Requests<RemudaEvents> implements AsyncDisposable {
   readonly port: ClientPort;
   /** @internal Whether the endpoint has refused the user of this offline client. */
   readonly isRefused: boolean | undefined;
-  /** @internal Present once a list has opened. The worker tells each change of the outbox once, so all lists share it. */
-  ownMessages: OwnMessages | undefined;
+  /** @internal By their ids in the worker. */
+  readonly openLists: Map<number, ListPage> = new Map();
   /** @internal */
   readonly statuses: Statuses = new Statuses();
   /** @internal */
@@ -188,8 +191,8 @@ export class Remuda extends Requests<RemudaEvents> implements AsyncDisposable {
     this.worker = new Supervisor(spawn, {
       options: this.setup.options,
       session: this.session.stored,
-      methods: { ...this.setup.methods, certificates: (name: string, argument: unknown) => answerForAuthors(this, name, argument), whenConfirmed: () => this.#whenConfirmed(), haltAsMoved: () => this.haltAsMoved() },
-      event: (event: ClientEvent) => this.#happened(event),
+      methods: { ...this.setup.methods, ...readerCalls(this), certificates: (name: string, argument: unknown) => answerForAuthors(this, name, argument), whenConfirmed: () => this.#whenConfirmed(), haltAsMoved: () => this.haltAsMoved() },
+      event: (event: ClientEvent) => this.#happened(this.session.numbering?.raisedEvent(event) ?? event),
       role: (role) => this.#emit("role", role),
       failure: (error) => this.#fail(null, error),
       halted: (error) => this.#end(error),
@@ -305,7 +308,7 @@ export class Remuda extends Requests<RemudaEvents> implements AsyncDisposable {
     const { after = 0n, signal, onGap, ...given } = toOptions(spec);
     const rest = this.setup.spec(given as Partial<SubscriptionSpec>);
     return new Subscription(
-      new Pager(this, rest, this.#history(rest), after, onGap),
+      this.#pager(rest, after, onGap),
       {
         spec: rest,
         worker: this.worker as Supervisor,
@@ -357,7 +360,7 @@ export class Remuda extends Requests<RemudaEvents> implements AsyncDisposable {
     const { lanes, after = 0n, signal } = toOptions(options);
     const spec: SubscriptionSpec = lanes === "all" ? { lanes, verification: "full-stream" } : { lanes, verification: "scoped-proofs" };
     const boundary = (key: string) => this.worker.call("boundary", [key]);
-    return new LiveIterator(this.#items(spec), boundary, this.tail(signal ? { lanes, signal } : { lanes }), toU64(after, "after"), signal);
+    return new LiveIterator(steppedSource(this.#pager(spec, after)), boundary, this.tail(signal ? { lanes, signal } : { lanes }), toU64(after, "after"), signal);
   }
 
   /**
@@ -417,7 +420,7 @@ export class Remuda extends Requests<RemudaEvents> implements AsyncDisposable {
    */
   deadLetters(options: GroupName & SubscribeOptions): ItemIterator<DeadLetter> {
     const { lane, group, after = 0n, signal } = toOptions(options);
-    const stored = this.#items<DeadLetterRecord>({ lane, group, verification: "dead-letters" });
+    const stored = steppedSource(this.#pager({ lane, group, verification: "dead-letters" }, after)) as ItemSource<Numbered> as ItemSource<DeadLetterRecord>;
     return new ItemIterator(deadLetters(this.session, stored, options, (over, more) => this.redrive(over, more)), after, signal);
   }
 
@@ -573,13 +576,10 @@ export class Remuda extends Requests<RemudaEvents> implements AsyncDisposable {
     await abortable(this.#ended, () => new Promise((resolve) => this.addEventListener("confirmed", resolve)));
   }
 
-  /** What is stored of a subscription. */
-  #items<T extends Numbered = Item>(spec: AnySpec): ItemSource<T> {
-    return {
+  #pager(spec: SubscriptionSpec | GroupSpec, after: bigint | number, onGap?: HistoryOptions["onGap"]): Pager {
+    const holding: Holding = {
       acquire: () => this.#holdings.acquire(spec),
       release: (key) => this.#holdings.release(key),
-      // The worker reads whatever was subscribed to.
-      read: (...args) => this.worker.call("read", args).then((page) => this.#noteOrders(notePositions(unpack(page), this.session)), this.#explain) as Promise<Numbered[]> as Promise<T[]>,
       watch: (key, changed) => this.#holdings.watch(key, changed),
       failure: (key) => {
         const status = this.statuses.get(key);
@@ -587,25 +587,18 @@ export class Remuda extends Requests<RemudaEvents> implements AsyncDisposable {
       },
       isClosed: () => this.worker.isClosed,
     };
+    return new Pager(this, spec as SubscriptionSpec, holding, after, onGap);
   }
 
-  #history(spec: SubscriptionSpec): HistorySource {
-    return {
-      ...this.#items(spec),
-      readBefore: async (key, before, count) => {
-        const { page, lack } = await this.worker.call("readBefore", [key, before, count]).catch(this.#explain);
-        return { page: this.#noteOrders(notePositions(unpack(page), this.session)), lack };
-      },
-    };
-  }
-
-  /** A deleted stream's items leave the device, which would otherwise look like a cleared database. */
-  readonly #explain = (thrown: unknown): never => {
+  /** @internal A deleted stream's items leave the device, which would otherwise look like a cleared database. */
+  readonly explain = (thrown: unknown): never => {
     throw this.#haltedBy?.code === "client/stream-deleted" ? this.#haltedBy : thrown;
   };
 
-  /** The worker has erased the stored records. Documents and files are the page's to delete. */
-  #noteOrders(items: Item[]): Item[] {
+  /** @internal The items of a page from the worker. That has erased the stored records of each order. Documents and files are the page's to delete. */
+  receive(page: PackedPage, shift: Shift): Item[] {
+    const items = notePositions(unpack(page), this.session);
+    if (shift !== NO_SHIFT) for (const item of items) item.item = shift.raise(item.item);
     const detail = items.filter((item) => item.kind === "erasure-order" && item.records.length === 0);
     if (detail.length > 0) this.dispatchEvent(new CustomEvent("orders", { detail }));
     return items;

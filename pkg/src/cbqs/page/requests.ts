@@ -224,7 +224,9 @@ export abstract class Requests<Events> extends TypedEventTarget<Events> {
 
   /** The id of a named lane, as items show it. Throws `client/invalid-argument`, `client/closed`, the reason of `signal`. */
   async lane(name: string, options: { signal?: AbortSignal } = {}): Promise<string> {
-    return this.worker.call("lane", [this.setup.lane(name)], options.signal);
+    const id = await this.worker.call("lane", [this.setup.lane(name)], options.signal);
+    this.setup.session.numbering?.noteName(id, name);
+    return id;
   }
 
   /**

@@ -7,8 +7,9 @@ import type { CertificateSource } from "../author-types.js";
 import type { EraseAnswer, EraseRequest, Eraser, FileErasure } from "../erasure-types.js";
 import type { Lineage } from "../messages/position.js";
 import type { WorkerOptions } from "../options.js";
-import type { ConnectOptions, DataKey, GapItem, OwnerFacts } from "../types.js";
+import type { ConnectOptions, DataKey, OwnerFacts } from "../types.js";
 import type { ChainReader } from "./chain-reader.js";
+import type { Numbering } from "./numbering.js";
 import type { Remuda } from "./remuda.js";
 
 /** The changes of a page that does not know who is signed in. No tab sends them before the endpoint has confirmed the user. */
@@ -96,14 +97,15 @@ interface Extensions {
   originOf?: Lineage["originOf"];
   currentForm?: Lineage["currentForm"];
   placeOf?: Lineage["placeOf"];
+  streams?: Lineage["streams"];
   /** On a successor stream: the owner's `Redirection`. */
   redirection?: object | undefined;
   /** The ids of the streams that this one has replaced. */
   predecessors?: readonly string[];
   /** Whether the access endpoint has named a stream of another tenant on this device. */
   hasOtherTenant?: boolean;
-  /** On a successor stream: the gap of a reader of the `last` records, which starts after the item `start`. */
-  gapBefore?: (key: string, start: bigint, last: number) => Promise<GapItem | null>;
+  /** On a successor stream that this device has followed: the item numbers that applications see. */
+  numbering?: Numbering;
 }
 
 export class Session {
@@ -216,8 +218,12 @@ export class Session {
     return this.#extensions.laneNonce;
   }
 
-  get gapBefore(): Extensions["gapBefore"] {
-    return this.#extensions.gapBefore;
+  get numbering(): Extensions["numbering"] {
+    return this.#extensions.numbering;
+  }
+
+  get streams(): Extensions["streams"] {
+    return this.#extensions.streams;
   }
 
   get originOf(): Extensions["originOf"] {

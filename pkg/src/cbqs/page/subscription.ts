@@ -3,23 +3,22 @@ import { invalid, toLimit, toU64 } from "../../common/arguments.js";
 import type { PruneOptions } from "../../runtime/retention.js";
 import { retention } from "../../runtime/retention.js";
 import type { Supervisor } from "../../runtime/supervisor.js";
-import { type CatchUp, watchCatchUp } from "./catch-up.js";
 import { loadCalls } from "../messages/conversation/actions.js";
 import { documentReceipt } from "./document-items.js";
 import type { ErasureOrderItem } from "../erasure-types.js";
-import { guardNumbers } from "./item-numbers.js";
+import { unpack } from "../item-page.js";
 import { notePositions } from "../messages/message.js";
 import { readPlaces } from "../messages/message-stretch.js";
 import type { StreamMethods } from "../worker/methods.js";
 import { RemudaError } from "../../common/error.js";
 import { hasCode } from "../../common/failure.js";
-import type { PlaceKey } from "../../common/place.js";
 import { allowProxy } from "../../common/proxy.js";
 import { ItemIterator } from "../../runtime/items.js";
-import { type Preceding, unpack } from "../item-page.js";
+import type { ReadPlan } from "../reader-types.js";
+import { type Reading, steppedSource } from "./stepped-source.js";
 import type { Pager } from "./pager.js";
 import type { ClientPort } from "./port.js";
-import type { Lineage } from "../messages/position.js";
+import type { Session } from "./session.js";
 import { signDraft } from "../snapshots.js";
 import type { ExpectedGeneration, Hydrated, SnapshotGeneration, SnapshotPart, SnapshotSigner } from "../snapshots.js";
 import type { Boundary, Item, Recording, SubscriptionSpec } from "../types.js";
@@ -31,7 +30,7 @@ const BACKLOG_ITEMS = 256;
 export interface SubscriptionOwner {
   spec: SubscriptionSpec;
   worker: Supervisor;
-  session: Lineage;
+  session: Session;
   acceptGap(subscription: Subscription, key: string, signal?: AbortSignal): Promise<void>;
 }
 
@@ -70,18 +69,17 @@ export class Subscription implements AsyncIterable<Item> {
   }
 
   [Symbol.asyncIterator](): ItemIterator {
-    return new ItemIterator(guardNumbers(this.#source, this.#worker), this.#after, this.#signal, BACKLOG_ITEMS);
+    return this.iterate({});
   }
 
-  /** @internal An iterator that reports when it has given the items up to a goal. */
-  iterateTowards(catchUp: CatchUp): ItemIterator {
-    const boundaryOf = (key: string): Promise<Boundary | null> => this.#worker.call("boundary", [key]);
-    const onReached = (): void => {
-      this.#source.stopLeaping();
-      catchUp.onReached();
-    };
-    const source = watchCatchUp(guardNumbers(this.#source, this.#worker), boundaryOf, BACKLOG_ITEMS, { ...catchUp, onReached });
-    return new ItemIterator(source, this.#after, this.#signal, BACKLOG_ITEMS);
+  /** @internal An iterator of a part of the items. */
+  iterate(reading: Reading): ItemIterator {
+    return new ItemIterator(steppedSource(this.#source, reading), this.#after, this.#signal, BACKLOG_ITEMS);
+  }
+
+  /** @internal As `loadEarlier`, before the start of such an iterator. */
+  loadBeforeStart(count: number, plan: ReadPlan, signal: AbortSignal | undefined): Promise<Item[]> {
+    return this.#held(signal, (key) => this.#source.loadEarlier(key, count, undefined, signal, plan));
   }
 
   /** What iterating gives, as a stream: it reads from the database as it is read. */
@@ -114,7 +112,7 @@ export class Subscription implements AsyncIterable<Item> {
     };
     return this.#held(signal, async (key) =>
       (await loadCalls()).findErased(order, {
-        storedBefore: async (number) => (await this.storedBefore(number, 1)).page,
+        storedBefore: (number) => this.storedBefore(number),
         fetchAt: (place) => readPlaces({ port, session }, spec, [place, place], signal).catch(noneIfGone),
         loadBefore: (number, count) => this.#source.loadEarlier(key, count, number, signal).catch(noneIfGone),
       }),
@@ -122,7 +120,7 @@ export class Subscription implements AsyncIterable<Item> {
   }
 
   /**
-   * @internal `caughtUp` for a list. It first gives `prepend` the records that the start of `from: { last }` lacks.
+   * @internal `caughtUp` for a list of items. It first gives `prepend` the records that the start of `from: { last }` lacks.
    * An iterator cannot give them, because `after` does not take their item numbers.
    */
   fillList(prepend: (earlier: Item[]) => void | Promise<void>, signal: AbortSignal): Promise<boolean> {
@@ -139,23 +137,12 @@ export class Subscription implements AsyncIterable<Item> {
     });
   }
 
-  /** @internal The stored items before a number or the end, back to `count` records. It opens no subscription. */
-  async storedBefore(number: bigint | null, count: number): Promise<Preceding<Item[]>> {
+  /** @internal The stored items before a number, back to one record. It opens no subscription. */
+  async storedBefore(number: bigint): Promise<Item[]> {
     const key = await this.key();
-    const last = number === null ? (await this.#worker.call("boundary", [key]))?.lastItem : number - 1n;
-    if (last === undefined) return { page: [], lack: "earlier" };
-    const { page, lack } = await this.#worker.call("readBefore", [key, last + 1n, count]);
-    return { page: notePositions(unpack(page), this.#owner.session), lack };
-  }
-
-  /** @internal Runs `task` once the records through a place are stored. The subscription stays open meanwhile. */
-  reach<T>(place: PlaceKey, task: () => Promise<T>, signal: AbortSignal): Promise<T> {
-    return this.#held(signal, (key) => this.#source.reach(key, place, signal).then(task));
-  }
-
-  /** @internal Throws the failure that ends the subscription meanwhile, or `client/closed`. */
-  whenConnected(signal: AbortSignal): Promise<void> {
-    return this.#held(signal, (key) => this.#source.whenConnected(key, signal));
+    const shift = await this.#source.numbers(key).shift();
+    const { page } = await this.#worker.call("readBefore", [key, shift.lower(number), 1]);
+    return this.#source.client.receive(page, shift);
   }
 
   /**
@@ -179,7 +166,7 @@ export class Subscription implements AsyncIterable<Item> {
    * `client/invalid-argument`, or a `store/…` code.
    */
   async boundary({ signal }: { signal?: AbortSignal } = {}): Promise<Boundary | null> {
-    return this.#worker.call("boundary", [await this.#key(signal)], signal);
+    return this.#raised(await this.#worker.call("boundary", [await this.#key(signal)], signal));
   }
 
   /**
@@ -198,10 +185,12 @@ export class Subscription implements AsyncIterable<Item> {
    * A refusal changes nothing. A new database then does not start elsewhere by itself.
    * Its subscription has failed, and resumes at the next `subscribe` or `hydrate`.
    */
-  hydrate(generation: ExpectedGeneration, options: { signal?: AbortSignal } = {}): Promise<Hydrated> {
+  async hydrate(generation: ExpectedGeneration, options: { signal?: AbortSignal } = {}): Promise<Hydrated> {
     const { from } = this.#source.spec;
-    if (from) return Promise.reject(invalid("from", "absent for `hydrate`", from));
-    return this.#worker.call("hydrate", [this.#owner.spec, generation], options.signal);
+    if (from) throw invalid("from", "absent for `hydrate`", from);
+    const hydrated = await this.#worker.call("hydrate", [this.#owner.spec, generation], options.signal);
+    await this.#owner.session.numbering?.of(await this.key(), this.spec).reset();
+    return this.#raised(hydrated);
   }
 
   /**
@@ -226,7 +215,7 @@ export class Subscription implements AsyncIterable<Item> {
     const receipt = documentReceipt(this.#worker, item);
     const draft = receipt
       ? this.#worker.call("draftSnapshotsAt", [receipt, [...parts]], signal)
-      : this.#held(signal, (key) => this.#worker.call("draftSnapshots", [key, item, [...parts]], signal));
+      : this.#held(signal, (key) => this.#worker.call("draftSnapshots", [key, this.#lowered(item), [...parts]], signal));
     return signDraft(await draft, parts, signer);
   }
 
@@ -259,11 +248,11 @@ export class Subscription implements AsyncIterable<Item> {
   async record({ maxBytes = RECORDING_BYTES, signal }: { maxBytes?: number; signal?: AbortSignal } = {}): Promise<() => Promise<Recording>> {
     // Unlike `acquire`, this wait for the worker ends with the signal.
     await this.#key(signal);
-    const key = await this.#source.acquire();
+    const key = await this.#source.holding.acquire();
     try {
       await this.#worker.call("startRecording", [key, toLimit(maxBytes)], signal);
     } catch (thrown) {
-      this.#source.release(key);
+      this.#source.holding.release(key);
       throw thrown;
     }
     let isHeld = true;
@@ -273,7 +262,7 @@ export class Subscription implements AsyncIterable<Item> {
         if (!recording) throw RemudaError.client("client/no-recording");
         return recording;
       } finally {
-        if (isHeld) this.#source.release(key);
+        if (isHeld) this.#source.holding.release(key);
         isHeld = false;
       }
     };
@@ -285,8 +274,11 @@ export class Subscription implements AsyncIterable<Item> {
    * Throws `client/closed`, `client/invalid-argument`, `misuse/argument`, a `store/…` code, or the reason of `signal`.
    */
   async read(after: bigint | number, maxBytes: number, { signal }: { signal?: AbortSignal } = {}): Promise<Item[]> {
-    const page = await this.#worker.call("read", [await this.#key(signal), toU64(after, "after"), toLimit(maxBytes)], signal);
-    return notePositions(unpack(page), this.#owner.session);
+    const [key, item, limit] = [await this.#key(signal), toU64(after, "after"), toLimit(maxBytes)];
+    const { session } = this.#owner;
+    const carried = session.numbering?.of(key, this.spec);
+    const items = carried ? abortable({ signal }, () => carried.read(item, limit)) : this.#worker.call("read", [key, item, limit], signal).then(unpack);
+    return notePositions(await items, session);
   }
 
   /**
@@ -295,7 +287,12 @@ export class Subscription implements AsyncIterable<Item> {
    * Throws `client/closed`, `client/invalid-argument`, `misuse/argument`, a `store/…` code, or the reason of `signal`.
    */
   async prune(options: PruneOptions): Promise<number> {
-    return Number(await this.#worker.call("prune", [await this.#key(options?.signal), retention(options)], options?.signal));
+    const [key, limits] = [await this.#key(options?.signal), retention(options)];
+    const carried = this.#owner.session.numbering?.of(key, this.spec);
+    const through = carried && options.through !== undefined ? toU64(options.through, "through") : undefined;
+    const count = await this.#worker.call("prune", [key, through === undefined ? limits : { ...limits, through: this.#lowered(through) }], options?.signal);
+    await carried?.pruned(count, through);
+    return Number(count);
   }
 
   /**
@@ -304,7 +301,17 @@ export class Subscription implements AsyncIterable<Item> {
    * `client/invalid-argument`, `misuse/argument`, a `store/…` code, or the reason of `signal`.
    */
   async remove({ signal }: { signal?: AbortSignal } = {}): Promise<void> {
-    await this.#worker.call("remove", [await this.#key(signal)], signal);
+    const key = await this.#key(signal);
+    await this.#worker.call("remove", [key], signal);
+    await this.#owner.session.numbering?.of(key, this.spec).reset();
+  }
+
+  #raised<T extends { lastItem: bigint } | null>(value: T): T {
+    return this.#owner.session.numbering?.raised(value) ?? value;
+  }
+
+  #lowered(item: bigint): bigint {
+    return this.#owner.session.numbering?.lowered(item) ?? item;
   }
 
   #key(signal: AbortSignal | undefined): Promise<string> {
@@ -314,8 +321,8 @@ export class Subscription implements AsyncIterable<Item> {
   /** Holds the subscription open for one question. */
   #held<T>(signal: AbortSignal | undefined, ask: (key: string) => Promise<T>): Promise<T> {
     return abortable({ signal }, async () => {
-      const key = await this.#source.acquire();
-      return abortable({ signal }, () => ask(key)).finally(() => this.#source.release(key));
+      const key = await this.#source.holding.acquire();
+      return abortable({ signal }, () => ask(key)).finally(() => this.#source.holding.release(key));
     });
   }
 }

@@ -9,6 +9,28 @@ export class KeyWait {
   #isExhausted = false;
   #changes = 0;
   readonly #listeners = new Set<() => void>();
+  /** Until then, a read waits for a missing key. The owner publishes it only when it admits this device again. */
+  #dueMs = 0;
+
+  /** `expectsKeys` says that a new key comes from the key stream, or with a renewed grant. */
+  constructor(
+    private readonly expectsKeys: boolean,
+    private readonly fromTabs: () => Promise<unknown>,
+  ) {}
+
+  /** The key stream may bring a key soon. */
+  expectKey(): void {
+    this.#dueMs = performance.now() + WAIT_MS;
+  }
+
+  /** Waits while a key is expected. `isPatient` waits for five seconds, because a record can overtake its key. */
+  async forRead(hasKey: () => boolean, isPatient: boolean): Promise<boolean> {
+    await this.fromTabs();
+    const patientMs = isPatient && this.expectsKeys ? performance.now() + WAIT_MS : 0;
+    const leftMs = (): number => Math.max(this.#dueMs, patientMs) - performance.now();
+    while (!hasKey() && leftMs() > 0) await this.#change(this.#changes, leftMs());
+    return hasKey();
+  }
 
   /** A key has arrived, or another one may be the active one. */
   changed(): void {
@@ -17,7 +39,7 @@ export class KeyWait {
   }
 
   /** Resolves to the number of changes once it differs from `seen`, or after `ms`. A caller starts with -1. */
-  keyChange(seen: number, ms: number): Promise<number> {
+  #change(seen: number, ms: number): Promise<number> {
     return new Promise((resolve) => {
       const listener = (): void => {
         clearTimeout(timer);
@@ -48,7 +70,7 @@ export class KeyWait {
 
   async #repeat<T>(seal: () => Promise<T>): Promise<T> {
     for (let seen = -1, dueMs = performance.now() + WAIT_MS; ; ) {
-      seen = await this.keyChange(seen, dueMs - performance.now());
+      seen = await this.#change(seen, dueMs - performance.now());
       try {
         return await seal();
       } catch (thrown) {

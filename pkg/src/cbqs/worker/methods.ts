@@ -10,12 +10,12 @@ import type { ClientEvent, Enqueued, TabMessage } from "../events.js";
 import type { GroupMutation, GroupName, Redriven } from "../group-types.js";
 import type { PackedPage, Preceding } from "../item-page.js";
 import type { Input, NextOrders, OrderPage, OrderReading, Situation, Step } from "../membership-types.js";
-import type { OwnChange } from "../messages/own-messages.js";
 import type { AnySpec } from "../options.js";
 import type { SharedAnswer } from "../page/shared-answer.js";
+import type { ReadRequest, Step as ReadStep } from "../reader-types.js";
 import type { ExpectedGeneration, Hydrated, Place } from "../snapshots.js";
 import type { HistoryPage, Judgement, LaneCoverage, OpenedSnapshot } from "../store/types.js";
-import type { AppendRecord, DataKey, KeyBatch, LaneMutation } from "../types.js";
+import type { AppendRecord, DataKey, KeyBatch, LaneMutation, SubscriptionSpec } from "../types.js";
 import { groupMethods } from "./group-methods.js";
 import { askOwner } from "./owner-answer.js";
 import type { StreamService } from "./service.js";
@@ -23,13 +23,13 @@ import { snapshotMethods } from "./store-methods.js";
 
 const wait = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
-function lacksKey(found: PackedPage | Preceding): boolean {
+function missingKeys(found: PackedPage | Preceding): bigint[] {
   const page = "page" in found ? found.page : found;
-  return page.some((item) => "sealed" in item && item.sealed === "encryption/no-key");
+  return page.flatMap((it) => ("sealed" in it && it.sealed === "encryption/no-key" ? it.encryptionGeneration : []));
 }
 
 export function streamMethods(service: StreamService) {
-  const { client, context, authors, subscriptions, appends, held, dataKeys, keyWait, names } = service;
+  const { client, context, authors, subscriptions, appends, held, dataKeys, keyWait, names, sources, lists } = service;
   /** Has the page store the evidence of a failed call. */
   const keep = (thrown: unknown): void => {
     const failure = WorkerError.from(thrown).toFailure();
@@ -43,16 +43,13 @@ export function streamMethods(service: StreamService) {
   const forgetInLeader = async (): Promise<void> => {
     if (!context.isLeader) await Promise.allSettled([context.callLeader("pruned")]);
   };
-  /** Reads again with each key that arrives shortly after the start. */
+  /** Reads again if a missing key arrives shortly after the start. */
   const withKeys = async <T extends PackedPage | Preceding>(read: () => Promise<T>): Promise<T> => {
-    await dataKeys.received;
-    let found = await read();
-    let seen = -1;
-    while (performance.now() < service.keyDueMs && lacksKey(found)) {
-      seen = await keyWait.keyChange(seen, service.keyDueMs - performance.now());
-      found = await read();
-    }
-    return found;
+    const found = await read();
+    const missing = missingKeys(found);
+    if (missing.length === 0) return found;
+    await keyWait.forRead(() => missing.every((generation) => client.hasDataKey(generation)), false);
+    return missing.some((generation) => client.hasDataKey(generation)) ? read() : found;
   };
   /** The first records may have expired since the owner's last answer. */
   const withFreshFloor = <T>(load: () => Promise<T>): Promise<T> =>
@@ -73,7 +70,6 @@ export function streamMethods(service: StreamService) {
         "laneId",
         "laneEvent",
         "denies",
-        "isPruned",
         "usage",
         "verifySignature",
         "redirectionSigner",
@@ -83,10 +79,6 @@ export function streamMethods(service: StreamService) {
       holders: (claims: { certificateId: string; key: string }[]): Promise<(string | null)[]> => client.holders(claims),
       formerWriters: (ids: string[], lane: string): Promise<[id: string, atMs: number][]> =>
         client.formerWriters(ids, lane),
-      async ownChanges(onlyNew: boolean): Promise<OwnChange[]> {
-        await dataKeys.received;
-        return client.ownChanges(onlyNew);
-      },
       judgeLanes: (lanes: LaneCoverage[], steps: Uint8Array[]): Judgement => client.judgeLanes(lanes, steps),
       classifyReply: (reply: AccessReply): ReplyVerdict => client.classifyReply(reply),
       admitAnswer: (stored: object, fresh: object): Admission => client.admitAnswer(stored, fresh) as Admission,
@@ -95,13 +87,14 @@ export function streamMethods(service: StreamService) {
       isAuthor: (earlier: object, fresh: object): boolean => client.isAuthor(earlier, fresh),
       nextOrders: (reading: OrderReading, pages: OrderPage[]): NextOrders => client.nextOrders(reading, pages),
       ...bind(names, "lane"),
-      ...bind(keyWait, "keyChange"),
       ...bind(context, "halt"),
       setRenewalFailing: (isFailing: boolean): void => context.setObstacle("access", isFailing ? {} : null),
       ...bind(service, "announce", "shareAccess", "suspendGrant", "wantBatches"),
       ...bind(client, "takeHasWritten"),
       key: (spec: AnySpec): string => client.key(names.resolve(spec)),
-      ...bind(subscriptions, "unsubscribe", "want"),
+      ...bind(subscriptions, "want"),
+      unsubscribe: (key: string): void => subscriptions.unsubscribe(key),
+      ...bind(lists, "closeList", "limitList", "noteCompanion"),
       ...bind(appends, "watch", "wakeLeader"),
       subscribe(spec: AnySpec): string {
         const key = subscriptions.subscribe(names.resolve(spec));
@@ -109,14 +102,21 @@ export function streamMethods(service: StreamService) {
         service.repeatStatus();
         return key;
       },
-      async read(key: string, after: bigint, maxBytes: number, maxItems?: number): Promise<PackedPage> {
-        const items = await withKeys(() => client.read(key, after, maxBytes, maxItems));
+      async read(key: string, after: bigint, maxBytes: number): Promise<PackedPage> {
+        const items = await withKeys(() => client.read(key, after, maxBytes));
         if (items.length > 0 || after === 0n) return items;
         const { lastItem = 0n } = (await client.boundary(key)) ?? {};
         if (lastItem < after)
           throw WorkerError.client("client/items-gone", `the last item is ${lastItem}, not ${after}`);
         return items;
       },
+      async readOn(key: string, spec: SubscriptionSpec, request: ReadRequest): Promise<ReadStep> {
+        await sources.prepare(request);
+        return sources.look(key, spec, (source) => client.readOn(source, request));
+      },
+      /** Null while the subscription is not ready for a request. */
+      readEarlier: (key: string, spec: SubscriptionSpec, before: bigint, count: number): Promise<PackedPage | null> =>
+        sources.look(key, spec, (source) => client.readEarlier(source, before, count)),
       readBefore: (key: string, before: bigint, count: number): Promise<Preceding> =>
         withKeys(() => client.readBefore(key, before, count)),
       async readStretch(spec: AnySpec, after: PlaceKey, through: PlaceKey, count = 0): Promise<PackedPage | null> {
@@ -133,13 +133,14 @@ export function streamMethods(service: StreamService) {
       ...bind(client, "takeOverOutbox", "countLeft", "copyNonce"),
       async addDataKey(dataKey: DataKey): Promise<void> {
         client.addDataKey(dataKey.generation, dataKey.key);
-        keyWait.changed();
+        service.gainedKey();
         // The key works in this tab even where it cannot be wrapped for the others.
         await dataKeys.share(dataKey).catch((thrown: unknown) => context.report(thrown));
       },
       wait,
     },
     once: {
+      ...bind(lists, "followList", "loadMessages"),
       // The leader verifies the provider's part. Each tab judges the authors, with its own access.
       async history(...args: Parameters<typeof snapshots.verifyHistory>): Promise<HistoryPage> {
         const { expired, batches } = await context.callLeader<HistoryPage>("verifyHistory", ...args);

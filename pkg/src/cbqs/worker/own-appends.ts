@@ -5,6 +5,7 @@ import type { Layer, Link } from "../../runtime/supervisor.js";
 import type { ClientEvent, Enqueued, TabMessage } from "../events.js";
 import type { AppendEvent, AppendRecord, AppendState, OutboxEntry } from "../types.js";
 import type { KeyWait } from "./key-wait.js";
+import type { OutboxWatch } from "./outbox-watch.js";
 
 /** How often a follower reminds the leader of queued appends. */
 const REMIND_MS = 5_000;
@@ -30,6 +31,7 @@ export class OwnAppends {
     context: ServiceContext,
     keyWait: KeyWait | null,
     private readonly settlesHolds: boolean,
+    private readonly lists: OutboxWatch,
   ) {
     this.#client = client;
     this.#context = context;
@@ -64,6 +66,7 @@ export class OwnAppends {
     const enqueue = (): Promise<Enqueued> => this.#client.enqueue(record, this.settlesHolds);
     const enqueued = await (this.#keyWait?.run(enqueue) ?? enqueue());
     this.#states.set(enqueued.entry, "queued");
+    this.lists.look("new");
     // The page emits this event itself, so that the replies to a burst stay in one message.
     this.#context.broadcast({
       type: "queued",
@@ -84,12 +87,14 @@ export class OwnAppends {
     const { entry, state, failure } = event;
     if (state === "durable" || failure) this.#states.delete(entry);
     else if (this.#states.has(entry)) this.#states.set(entry, state);
+    this.lists.takeAppend(event);
     this.#emit(event);
   }
 
   /** A tab has changed held entries. `events` are of those that have ended. */
   decided(events: AppendEvent[]): void {
     for (const event of events) this.update(event);
+    this.lists.look("all");
     this.#emit({ type: "outbox" });
   }
 

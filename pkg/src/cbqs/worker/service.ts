@@ -28,19 +28,20 @@ import { CommitEvents } from "./commit-events.js";
 import type { Environment } from "./environment.js";
 import { HeldEntries } from "./held-entries.js";
 import { KeyWait } from "./key-wait.js";
+import { Lists } from "./lists.js";
 import { streamMethods } from "./methods.js";
 import { Names } from "./names.js";
+import { OutboxWatch } from "./outbox-watch.js";
 import { OwnAppends } from "./own-appends.js";
 import { askOwner } from "./owner-answer.js";
 import { removalService } from "./removal.js";
 import { SharedKeys } from "./shared-keys.js";
 import { hasSameStates, SharedStatus } from "./shared-status.js";
 import { SharedSubscriptions } from "./shared-subscriptions.js";
+import { Sources } from "./source.js";
 
 /** How often a leader retries its fence while the database is full. */
 const FULL_RETRY_MS = 2_000;
-/** How long after a renewal the key stream may still bring the new data key. */
-const KEY_LAG_MS = 5_000;
 
 export function streamService(environment: Environment): OpenService {
   return async (options: WorkerOptions, context) => {
@@ -53,7 +54,7 @@ export function streamService(environment: Environment): OpenService {
       watchesCallbacks(options) ? awaitCallback(context, name, answer) : answer;
     const renewGrant = async (): Promise<Uint8Array> => {
       const grant = await renewal("renewGrant", askOwner(client, context));
-      if (service && keyStream) service.keyDueMs = performance.now() + KEY_LAG_MS;
+      if (keyStream) service?.keyWait.expectKey();
       service?.announceGrant(grant);
       return grant;
     };
@@ -93,10 +94,10 @@ export class StreamService implements Service {
   readonly appends: OwnAppends;
   readonly held: HeldEntries;
   readonly dataKeys: SharedKeys;
-  readonly keyWait: KeyWait = new KeyWait();
+  readonly keyWait: KeyWait;
+  readonly sources: Sources;
+  readonly lists: Lists;
   readonly storeAccess: Omit<StoreAccess, "grant">;
-  /** Until then, a read waits for a missing data key. The owner publishes it only when it admits this device again. */
-  keyDueMs = 0;
   readonly #environment: Environment;
   /** Whether the signer is a key, and not a function of the page. */
   readonly #hasKey: boolean;
@@ -136,9 +137,12 @@ export class StreamService implements Service {
     this.names = new Names(client, context, options);
     // A new key comes from the key stream, or with a renewed grant.
     const expectsKeys = Boolean(options.keyStream || (options.renewsGrant && options.dataKeys?.length));
+    this.keyWait = new KeyWait(Boolean(options.keyStream || options.renewsGrant), () => this.dataKeys.received);
+    this.sources = new Sources(client, context, this.names, this.subscriptions, this.keyWait);
+    this.lists = new Lists(this.sources, new OutboxWatch(client, context));
     // Only a client of an access endpoint has `keyName`.
     const settlesHolds = options.keyName !== undefined;
-    this.appends = new OwnAppends(client, context, expectsKeys ? this.keyWait : null, settlesHolds);
+    this.appends = new OwnAppends(client, context, expectsKeys ? this.keyWait : null, settlesHolds, this.lists.outbox);
     this.held = new HeldEntries(client, context, this.appends, this.names, environment);
     this.#isUnconfirmed = options.isUnconfirmed;
     this.#certificate = options.certificate;
@@ -181,7 +185,7 @@ export class StreamService implements Service {
     switch (message.type) {
       case "data-key":
         await this.dataKeys.receive(message.generation, message.wrapped);
-        return this.keyWait.changed();
+        return this.gainedKey();
       case "subscribe":
         if (isLeader) this.subscriptions.open(message.spec, from, message.wanted);
         return;
@@ -199,6 +203,7 @@ export class StreamService implements Service {
       case "decided":
         return this.appends.decided(message.events);
       case "queued":
+        this.lists.outbox.look("new");
         return this.context.emit({ ...message, type: "append", state: "queued", record: null, failure: null });
       case "pruned":
         return this.client.pruned();
@@ -206,7 +211,7 @@ export class StreamService implements Service {
         return void this.names.lane(message.lane);
       case "keys-stored":
         await this.client.restoreKeys();
-        return this.keyWait.changed();
+        return this.gainedKey();
       case "grant":
         // A session under the grant would meet records of the keys that were sent before it.
         await this.dataKeys.received;
@@ -216,7 +221,7 @@ export class StreamService implements Service {
       case "access-wanted":
         return isLeader ? this.shareAccess() : undefined;
       case "committed":
-        return this.subscriptions.committed(message.key, message.lastItem);
+        return this.#show(message);
       case "status-wanted":
         return isLeader ? this.tabJoined() : undefined;
       case "status-delta": {
@@ -271,11 +276,13 @@ export class StreamService implements Service {
   close(): void {
     this.#isClosed = true;
     this.client.close();
+    this.sources.close();
   }
 
   end(): void {
     this.#isClosed = true;
     this.client.end();
+    this.sources.close();
   }
 
   /** Takes an event of this tab's own engine. */
@@ -359,6 +366,11 @@ export class StreamService implements Service {
     });
   }
 
+  gainedKey(): void {
+    this.keyWait.changed();
+    this.lists.outbox.look("all");
+  }
+
   wantBatches(): void {
     this.#wantsBatches = true;
     this.client.emitBatches();
@@ -408,9 +420,14 @@ export class StreamService implements Service {
     const isCounts = event.type === "status" && hasSameStates(event.status, this.#status);
     if (event.type === "status") this.#status = event.status;
     // A status follows each chain read, which names the active key.
-    if (event.type === "status" || event.type === "key") this.keyWait.changed();
+    if (event.type === "status") this.keyWait.changed();
+    if (event.type === "key") this.gainedKey();
     if (event.type === "append") this.appends.update(event);
+    else if (event.type === "committed") this.subscriptions.committed(event.key, event.lastItem);
     else this.authors.emit(event, isCounts ? COUNTS : event.type);
+    if (event.type !== "status") return;
+    this.sources.update(event.status);
+    this.lists.outbox.takeStatus(event.status);
   }
 
   /** A full database refuses the fence. The worker stays up, so that the application can read and prune. */

@@ -10,9 +10,14 @@ import type { AnySpec } from "../options.js";
 import type { ExpectedGeneration, Hydrated } from "../snapshots.js";
 import { Demand, type Wanted } from "./demand.js";
 
+type Listener = (lastItem: bigint) => void;
+
 interface Own {
   spec: AnySpec;
+  /** The page's. */
   holders: number;
+  /** One for each list of this worker. */
+  listeners: Set<Listener>;
   lastItem: bigint;
   /** Used only for a group. */
   wanted: Wanted;
@@ -38,11 +43,13 @@ export class SharedSubscriptions {
     this.demand = new Demand(client);
   }
 
-  /** Subscribing again restarts a subscription that has failed. */
-  subscribe(spec: AnySpec): string {
+  /** Subscribing again restarts a subscription that has failed. A `listener` gets its commits in place of the page. */
+  subscribe(spec: AnySpec, listener?: Listener): string {
     const key = "after" in spec ? spec.id : this.#client.key(spec);
-    const own = this.#own.get(key) ?? { spec, holders: 0, lastItem: -1n, wanted: [0, ""] };
-    this.#own.set(key, { ...own, holders: own.holders + 1 });
+    const own = this.#own.get(key) ?? { spec, holders: 0, listeners: new Set(), lastItem: -1n, wanted: [0, ""] };
+    this.#own.set(key, own);
+    if (listener) own.listeners.add(listener);
+    else own.holders += 1;
     this.#request({ ...own, spec });
     return key;
   }
@@ -56,9 +63,12 @@ export class SharedSubscriptions {
     else this.#context.broadcast({ type: "demand", key, wanted } satisfies TabMessage);
   }
 
-  unsubscribe(key: string): void {
+  unsubscribe(key: string, listener?: Listener): void {
     const own = this.#own.get(key);
-    if (!own || --own.holders > 0) return;
+    if (!own) return;
+    if (listener) own.listeners.delete(listener);
+    else own.holders = Math.max(0, own.holders - 1);
+    if (own.holders + own.listeners.size > 0) return;
     this.#own.delete(key);
     if (this.#context.isLeader) this.close(key, this.#context.tab);
     else this.#context.broadcast({ type: "unsubscribe", key } satisfies TabMessage);
@@ -127,12 +137,13 @@ export class SharedSubscriptions {
     else if (typeof to === "string") this.#context.broadcast(dated, to);
   }
 
-  /** Tells the page of new items once, whether a message or a poll found them. */
+  /** Tells the readers of new items once, whether a message or a poll found them. */
   committed(key: string, lastItem: bigint): void {
     const own = this.#own.get(key);
     if (!own || own.lastItem >= lastItem) return;
     own.lastItem = lastItem;
-    this.#context.emit({ type: "committed", key, lastItem });
+    if (own.holders > 0) this.#context.emit({ type: "committed", key, lastItem });
+    for (const listener of own.listeners) listener(lastItem);
   }
 
   async poll(): Promise<void> {

@@ -23,14 +23,14 @@ use remuda_wire::scope::LaneScope;
 use remuda_wire::{Bytes32, Remedy};
 use serde::de::DeserializeOwned;
 
-use super::preview::{self, Preview};
 use super::states::{unread, States};
 use super::InboxRow;
 use crate::authors::place_before;
-use crate::messages::follow::{may_pass, Origin};
+use crate::lists::{Conversation, Ends, Signal};
+use crate::messages::connected::Connected;
 use crate::messages::poll::{Asker, LaneState, News, Poll, Question, MAX_LANES};
-use crate::messages::signal::Signal;
 use crate::messages::{position, Entry};
+use crate::reader::{may_pass, Origin};
 use crate::turns::Turns;
 use crate::{Failure, Remuda};
 
@@ -44,7 +44,7 @@ struct Lane<T> {
     /// The point through which the user has marked it on this device.
     mark: Cell<StreamPoint>,
     sent_mark: Cell<StreamPoint>,
-    last: RefCell<Option<Entry<T>>>,
+    last: RefCell<Option<Entry<Rc<T>>>>,
     /// The ends of the lane and of its companion, for which `last` is current.
     shown: Cell<Option<(StreamPoint, StreamPoint)>>,
     /// Whether the provider has refused it under the current grant.
@@ -55,11 +55,6 @@ struct Lane<T> {
 impl<T> Lane<T> {
     fn shows(&self, state: &LaneState) -> bool {
         self.shown.get() == Some((state.end, state.companion_end))
-    }
-
-    fn show(&self, state: &LaneState, preview: Preview<T>) {
-        self.shown.set(preview.is_complete.then_some((state.end, state.companion_end)));
-        self.last.replace(preview.last);
     }
 }
 
@@ -103,7 +98,7 @@ impl<T: DeserializeOwned> Lanes<T> {
     {
         let states = self.states.borrow();
         let row = |lane: &Rc<Lane<T>>| {
-            let (state, last) = (states.get(&lane.key)?, lane.last.borrow().clone());
+            let (state, last) = (states.get(&lane.key)?, lane.last.borrow().clone().map(Entry::unshared));
             let place = last.as_ref().and_then(Entry::place);
             let unread = if lane.shows(state) { unread(state, lane.mark.get(), place) } else { state.unread };
             let is_known = last.is_some() || lane.shown.get().is_some();
@@ -221,8 +216,15 @@ impl<T: DeserializeOwned> Lanes<T> {
     /// Returns whether the preview is complete.
     async fn read(&self, lane: &Lane<T>, origin: Origin) -> Result<bool, Failure> {
         let Some(state) = self.news_of(lane) else { return Ok(true) };
-        lane.show(&state, preview::read(&self.remuda, lane.id, &state, origin).await?);
-        Ok(lane.shows(&state))
+        let (mut last, mut is_complete) = (None, true);
+        if state.end > StreamPoint::START {
+            let list = Conversation::glance(&Connected::<T>::quiet(&self.remuda, lane.id), origin)?;
+            is_complete = list.read_last(Ends { lane: state.end, companion: state.companion_end }, origin).await?;
+            list.show(&mut |shown| last = Entry::of(shown, &self.remuda.lineage()));
+        }
+        lane.shown.set(is_complete.then_some((state.end, state.companion_end)));
+        lane.last.replace(last);
+        Ok(is_complete)
     }
 
     async fn download_all(&self) -> Result<(), Failure> {

@@ -1,7 +1,6 @@
 //! The last message and the unread count of many lanes: [`Remuda::inbox`].
 
 mod lanes;
-mod preview;
 mod states;
 
 use std::cell::Cell;
@@ -10,7 +9,7 @@ use std::rc::Rc;
 use serde::de::DeserializeOwned;
 
 use self::lanes::Lanes;
-use super::signal::Task;
+use super::task::Task;
 use super::Entry;
 use crate::{Failure, Remuda};
 

@@ -4,8 +4,8 @@ import { lateModule } from "../../../common/late-module.js";
 import type { Erasure } from "../../erasure-types.js";
 import type { Remuda } from "../../page/remuda.js";
 import type { AppendTicket } from "../../page/ticket.js";
+import type { ListedMessage } from "../listed-message.js";
 import type { Message, Parse } from "../message.js";
-import type { ListedMessage } from "../unsent.js";
 
 /** An entry of a list, or a message of a loop. */
 export type MessageRef<T> = ListedMessage<T> | Message<T>;

@@ -7,14 +7,14 @@ import { isOfOwner, rightsOf } from "../../page/access.js";
 import type { Remuda } from "../../page/remuda.js";
 import type { AppendTicket } from "../../page/ticket.js";
 import { isReaction, MAX_REACTION_LENGTH, type Target } from "../change.js";
+import { planList } from "../list-plan.js";
+import type { ListedMessage } from "../listed-message.js";
 import { encodeData, type Message } from "../message.js";
+import { MessageList } from "../message-list.js";
 import { toPosition } from "../message-range.js";
-import type { ListedMessage } from "../unsent.js";
 import type { Chat, MessageRef } from "./actions.js";
 import { hasSigner } from "./changes.js";
-import { Conversation } from "./conversation.js";
 import { notAuthor, offlineError, viewerError } from "./errors.js";
-import { planList } from "./plans.js";
 
 export { askInDialog } from "../../page/ask-user.js";
 export { haltIfDeleted, isDeleted } from "../../page/deletion.js";
@@ -22,7 +22,7 @@ export { dismiss } from "../../page/dismiss.js";
 export { findErased } from "../erased-positions.js";
 export { readChanges } from "./change-loop.js";
 export { findRecord } from "./stretches.js";
-export { Conversation, planList };
+export { MessageList, planList };
 
 export async function edit<T>(
   chat: Chat<T>,
@@ -65,26 +65,18 @@ export async function get<T>(
   options: Abortable = {},
 ): Promise<ListedMessage<T> | null> {
   const position = toPosition("position", given, remuda.session);
-  const plan = planList(remuda, lane, { ...(parse && { parse }), onSkip: () => undefined, around: position }, 0);
+  const reading = { ...(parse && { parse }), onSkip: () => undefined, around: position };
   let check = (): void => undefined;
-  /** Whether the device has stored nothing of the lane. */
-  let isEmpty = false;
   // Messages that arrive together are judged together.
-  const list = new Conversation(remuda, plan, () => setTimeout(check));
+  const list = new MessageList(remuda, planList(remuda, lane, reading, 0), reading, () => setTimeout(check));
   const unwatch = remuda.statuses.watch(null, () => setTimeout(check));
   const found = new Promise<ListedMessage<T> | null>((resolve, reject) => {
     check = () => {
       const entry = list.entries().find(({ message }) => message?.record.position === position);
-      const isOffline = remuda.status.connection === "waiting" && (isEmpty || list.hasReadStored);
+      const isOffline = remuda.status.connection === "waiting" && list.hasReadStored;
       if (list.isCaughtUp || (entry && isOffline)) resolve(entry ?? null);
       else if (isOffline) reject(offlineError());
     };
-    const onStored = ({ page }: { page: unknown[] }): void => {
-      isEmpty = page.length === 0;
-      check();
-    };
-    const latest = remuda.subscribe({ lanes: [lane], from: { last: 1 } });
-    latest.storedBefore(null, 1).then(onStored, reject);
     list.follow(true).then(() => reject(remuda.ended), reject);
   });
   return abortable(options, () => found).finally(() => {

@@ -4,7 +4,6 @@ import type { PlaceKey } from "../../../common/place.js";
 import { unpack } from "../../item-page.js";
 import type { Port } from "../../page/port.js";
 import type { Remuda } from "../../page/remuda.js";
-import type { Item } from "../../types.js";
 import { searchStored } from "../erased-positions.js";
 import { isUnchecked, notePositions } from "../message.js";
 import { isPlaced, type PlacedItem, placeOf } from "../placed.js";
@@ -36,9 +35,8 @@ export async function readThrough(
 async function findStored(remuda: Remuda, lane: string, place: PlaceKey): Promise<PlacedItem | undefined> {
   for (const from of [{ last: 1 }, "start"] as const) {
     const subscription = remuda.subscribe({ lanes: [lane], from });
-    const storedBefore = async (number: bigint): Promise<Item[]> => (await subscription.storedBefore(number, 1)).page;
     const boundary = await subscription.boundary();
-    const found = boundary && (await searchStored({ storedBefore }, boundary.lastItem + 1n, place));
+    const found = boundary && (await searchStored(subscription, boundary.lastItem + 1n, place));
     if (found) return found;
   }
   return undefined;
