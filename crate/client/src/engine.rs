@@ -29,16 +29,18 @@ mod rollback;
 mod series;
 mod snapshot_draft;
 mod stall;
+mod subscriptions;
 mod tail;
 
 pub(crate) use beginning::Beginning;
 pub use clock::TimeReading;
 pub(crate) use floor::Doubt;
 pub use snapshot_draft::{SnapshotDraft, SnapshotPart};
+pub use subscriptions::Subscriptions;
 pub use tail::TailKey;
 
 use alloc::boxed::Box;
-use alloc::collections::{BTreeMap, VecDeque};
+use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 
 use remuda_position::outbox::{OutboxKey, OutboxWrite};
@@ -206,7 +208,7 @@ pub struct Engine {
     chain_retry_at_ms: Option<u64>,
     chain_attempts: u32,
     chain_reread: Reread,
-    subscriptions: BTreeMap<PositionKey, Subscription>,
+    subscriptions: Subscriptions,
     feeds: Vec<Feed>,
     /// The members whose poll was given up, ascending. The other subscriptions wait until these have a feed again.
     rejoining: Vec<PositionKey>,
@@ -286,7 +288,7 @@ impl Engine {
             chain_retry_at_ms: None,
             chain_attempts: 0,
             chain_reread: Reread::No,
-            subscriptions: BTreeMap::new(),
+            subscriptions: Subscriptions::default(),
             feeds: Vec::new(),
             rejoining: Vec::new(),
             heard_head: StreamPoint::START,
@@ -427,7 +429,7 @@ impl Engine {
     }
 
     /// The subscriptions by position.
-    pub const fn subscriptions(&self) -> &BTreeMap<PositionKey, Subscription> {
+    pub const fn subscriptions(&self) -> &Subscriptions {
         &self.subscriptions
     }
 

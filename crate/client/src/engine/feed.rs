@@ -324,7 +324,7 @@ impl Engine {
         let mut lanes: Vec<_> = batch.records().iter().map(|record| record.delivery().header.lane_id).collect();
         lanes.sort_unstable();
         let (mut parts, mut was_stalled) = (Vec::new(), false);
-        for (key, member) in &mut self.subscriptions {
+        for (key, member) in self.subscriptions.iter_mut() {
             let (Source::Feed(of, share), SubscriptionSpec::ScopedProofs(scope)) = (&mut member.source, &member.spec)
             else {
                 continue;

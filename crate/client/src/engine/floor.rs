@@ -81,7 +81,7 @@ impl Engine {
             doubt.renewals = doubt.renewals.saturating_sub(1);
         }
         while let Some((key, Doubt { failure, .. })) =
-            self.subscriptions.iter_mut().find_map(|(key, it)| Some((*key, it.doubt.take_if(|it| it.renewals == 0)?)))
+            self.subscriptions.pick(|it| it.doubt.take_if(|it| it.renewals == 0))
         {
             if let Err(failure) = self.settle_floor(key, failure, now_ms) {
                 self.subscription_failed(key, failure, now_ms);

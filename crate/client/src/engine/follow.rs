@@ -18,7 +18,7 @@ impl Engine {
     /// Subscribes to a fast stream after a checkpoint, or at its head, and stores nothing. Each verified batch is an
     /// [`Event::Followed`]. `key` is random, and [`Engine::unsubscribe`] takes it.
     pub fn follow(&mut self, key: PositionKey, spec: SubscriptionSpec, after: Option<CheckpointEnd>, now_ms: u64) {
-        self.subscriptions.entry(key).or_insert(transient(key, spec, after, now_ms));
+        self.subscriptions.insert_if_new(key, transient(key, spec, after, now_ms));
         self.open_due(now_ms);
     }
 
@@ -28,7 +28,7 @@ impl Engine {
         let mut subscription = transient(key, spec, after, now_ms);
         (subscription.start, subscription.is_newcomer) = (Start::First, true);
         subscription.catch_up.reason = Reason::Position;
-        self.subscriptions.entry(key).or_insert(subscription);
+        self.subscriptions.insert_if_new(key, subscription);
         self.open_due(now_ms);
     }
 

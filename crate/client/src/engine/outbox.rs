@@ -1,6 +1,5 @@
 //! Appends: from the outbox of the database to the provider, and what came of them back.
 
-use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use remuda_position::outbox::cursor::Cursor;
@@ -20,7 +19,7 @@ use remuda_wire::retries::{Among, Once, Original};
 use remuda_wire::verdict::Refusal;
 use remuda_wire::{pipelining, Bytes32, Canonical, ProviderEpoch};
 
-use super::{Engine, Output, Reread};
+use super::{Engine, Output, Reread, Subscriptions};
 use crate::append_check::{check_append, CLOCK_WINDOW};
 use crate::command::{Asker, PendingRequest};
 use crate::event::Event;
@@ -512,8 +511,6 @@ impl Engine {
         self.outbox.lineage_ended(broker_epoch, self.config.void_appends, |lane_id| follows(subscription, lane_id))
     }
 }
-
-type Subscriptions = BTreeMap<PositionKey, Subscription>;
 
 /// Whether some subscription verifies this lane of a fast stream: its appends are shown durable, or void.
 pub(super) fn verifies(subscriptions: &Subscriptions, lane_id: &Bytes32) -> bool {

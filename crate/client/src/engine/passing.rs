@@ -77,7 +77,7 @@ impl Engine {
             return;
         }
         let mut moves = alloc::vec::Vec::new();
-        for (key, subscription) in &mut self.subscriptions {
+        for (key, subscription) in self.subscriptions.iter_mut() {
             let may_write = subscription.passed.as_ref().is_some_and(|it| subscription.may_write_at(it) <= now_ms);
             if let Some(passed) = subscription.passed.take_if(|_| may_write) {
                 moves.push((*key, passed.passage.into_admission(), passed.told));

@@ -224,7 +224,9 @@ impl Engine {
             {
                 let start = resume(subscription);
                 // With this reason, the session takes over if the request fails.
-                self.subscriptions.entry(key).and_modify(|it| it.catch_up.reason = Reason::Speed);
+                if let Some(subscription) = self.subscriptions.get_mut(&key) {
+                    subscription.catch_up.reason = Reason::Speed;
+                }
                 Some(start)
             }
             _ => None,
@@ -458,9 +460,7 @@ impl Engine {
     /// Sends the probes whose time has come.
     pub(super) fn probe_due(&mut self, now_ms: u64) {
         let is_due = |it: &Subscription| it.catch_up.probe_at_ms.is_some_and(|at_ms| at_ms <= now_ms);
-        while let Some((&key, scope)) =
-            self.subscriptions.iter().find(|(_, it)| is_due(it)).map(|(key, it)| (key, it.spec.scope()))
-        {
+        while let Some((key, scope)) = self.subscriptions.pick(|it| is_due(it).then(|| it.spec.scope())) {
             let has_ranges = self.has_ranges(&scope);
             let Some(it) = self.subscriptions.get_mut(&key) else { return };
             it.catch_up.probe_at_ms = None;

@@ -2,7 +2,7 @@
 //!
 //! An entry changes only through an [`Edit`], which updates the index when it is dropped.
 
-use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::collections::{BTreeSet, VecDeque};
 use alloc::vec::Vec;
 use core::ops::{Deref, DerefMut};
 
@@ -158,18 +158,23 @@ impl Index {
 /// The entries that have not ended in the database.
 #[derive(Debug, Default)]
 pub(super) struct Entries {
-    by_number: BTreeMap<u64, Entry>,
+    /// Sorted. Most entries come at the back and leave at the front.
+    by_number: VecDeque<(u64, Entry)>,
     index: Index,
 }
 
 impl Entries {
+    fn find(&self, number: u64) -> Result<usize, usize> {
+        self.by_number.binary_search_by_key(&number, |(known, _)| *known)
+    }
+
     pub fn get(&self, number: u64) -> Option<&Entry> {
-        self.by_number.get(&number)
+        self.find(number).ok().map(|place| &self.by_number[place].1)
     }
 
     /// All entries, oldest first. It is for events that concern them all, such as a key rotation.
     pub fn iter(&self) -> impl Iterator<Item = (&u64, &Entry)> {
-        self.by_number.iter()
+        self.by_number.iter().map(|(number, entry)| (number, entry))
     }
 
     /// The entries that a checkpoint can concern, oldest first.
@@ -215,12 +220,15 @@ impl Entries {
 
     pub fn insert(&mut self, number: u64, entry: Entry) {
         self.lane_mut(entry.request.lane_id).entries += 1;
-        self.by_number.insert(number, entry);
+        match self.find(number) {
+            Ok(place) => self.by_number[place].1 = entry,
+            Err(place) => self.by_number.insert(place, (number, entry)),
+        }
         drop(self.edit(number));
     }
 
     pub fn remove(&mut self, number: u64) -> Option<Entry> {
-        let mut entry = self.by_number.remove(&number)?;
+        let (_, mut entry) = self.by_number.remove(self.find(number).ok()?)?;
         self.index.file(number, &mut entry, Membership::default());
         let lane = self.lane_mut(entry.request.lane_id);
         lane.entries -= 1;
@@ -231,7 +239,8 @@ impl Entries {
     }
 
     pub fn edit(&mut self, number: u64) -> Option<Edit<'_>> {
-        Some(Edit { number, entry: self.by_number.get_mut(&number)?, index: &mut self.index })
+        let place = self.find(number).ok()?;
+        Some(Edit { number, entry: &mut self.by_number[place].1, index: &mut self.index })
     }
 
     pub fn edit_all(&mut self, change: &mut dyn FnMut(u64, &mut Entry)) {

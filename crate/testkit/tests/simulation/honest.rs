@@ -51,7 +51,7 @@ fn every_durable_record_arrives(offered: Transports, used: Transport) {
         assert_eq!(tab.engine.connection(), &Connection::Open { transport: used });
         assert!(tab.engine.subscriptions().values().all(|it| *it.state() == SubscriptionState::Live));
         // Told and kept agree: every batch was told once, in order.
-        for (key, subscription) in tab.engine.subscriptions() {
+        for (key, subscription) in tab.engine.subscriptions().iter() {
             let told = tab.events.iter().filter_map(|(_, event)| match event {
                 Event::Batch { key: of, batch: BatchSummary { first_sequence, last_sequence, .. }, .. }
                     if of == key =>

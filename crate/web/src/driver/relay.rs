@@ -1,12 +1,11 @@
 //! One queue of commands for a series of drivers, in a tab that runs the network only while it leads.
 
-use std::collections::BTreeSet;
-
 use futures_util::StreamExt;
 use remuda_position::PositionKey;
 use remuda_wire::grant::StreamGrant;
 use remuda_wire::range::StreamPoint;
 use remuda_wire::Bytes32;
+use vecmap::VecSet;
 
 use super::{channel, Command, Commands, Input, Inputs};
 
@@ -54,7 +53,7 @@ pub struct Relay {
     expired_before_ms: Option<u64>,
     undated_floor: Option<u64>,
     floors: (Option<StreamPoint>, Option<StreamPoint>),
-    lane_nonces: BTreeSet<Bytes32>,
+    lane_nonces: VecSet<Bytes32>,
 }
 
 impl Relay {
@@ -91,7 +90,7 @@ impl Relay {
     }
 
     /// The lanes that a driver creates on demand.
-    pub const fn lane_nonces(&self) -> &BTreeSet<Bytes32> {
+    pub const fn lane_nonces(&self) -> &VecSet<Bytes32> {
         &self.lane_nonces
     }
 
