@@ -1,8 +1,11 @@
 //! Extends a subscription's stored history backwards.
 
 use std::cell::RefCell;
+use std::pin::pin;
 use std::rc::Rc;
 
+use futures_channel::oneshot;
+use futures_util::future::{select, Either};
 use remuda_client::{Archive, EarlierReader, Failure, Finding, SharedChecks, SubscriptionSpec};
 use remuda_position::history::{self, Extension, Filling, Front, OpenHole};
 use remuda_position::{PositionKey, StoreError, StoredItem, StreamPoint};
@@ -20,19 +23,20 @@ pub(crate) struct Extensions {
     checks: RefCell<SharedChecks>,
     /// The verified ranges that are not stored yet.
     waiting: RefCell<Vec<Extension>>,
+    /// Their callers. They wake together when these are dropped, and so share their next read.
+    callers: RefCell<Vec<oneshot::Sender<()>>>,
     turns: Turns,
 }
 
 impl Extensions {
     /// If another caller's commit takes this extension and fails, this caller finds no records and reads them again.
     async fn store(&self, store: &AnyStore, extension: Extension) -> Result<(), StoreError> {
+        let (caller, written) = oneshot::channel();
         self.waiting.borrow_mut().push(extension);
-        let _turn = self.turns.take().await;
-        let waiting = self.waiting.take();
-        if waiting.is_empty() {
-            return Ok(());
-        }
-        history::extend(store, waiting).await
+        self.callers.borrow_mut().push(caller);
+        let Either::Right((_turn, _)) = select(written, pin!(self.turns.take())).await else { return Ok(()) };
+        let _callers = self.callers.take();
+        history::extend(store, self.waiting.take()).await
     }
 }
 

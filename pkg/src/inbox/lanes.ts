@@ -17,10 +17,10 @@ import {
   type News,
   type Question,
 } from "../cbqs/messages/conversation/lane-poll.js";
+import type { ListedMessage } from "../cbqs/messages/listed-message.js";
 import type { Parse } from "../cbqs/messages/message.js";
 import { placeOf } from "../cbqs/messages/placed.js";
 import { markPosition, placeOfPosition } from "../cbqs/messages/position.js";
-import type { ListedMessage } from "../cbqs/messages/listed-message.js";
 import type { Remuda } from "../cbqs/page/remuda.js";
 import { renew } from "../cbqs/page/store/page-request.js";
 import { Backoff } from "../common/backoff.js";

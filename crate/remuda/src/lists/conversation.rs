@@ -201,7 +201,7 @@ impl<H: Host> Conversation<H> {
             return Ok(());
         }
         let stored = self.messages.host.subscribe(Lane::Changes, LATEST_CHANGES, Use::Stored)?;
-        let is_stored = Reader::new(&stored, &Plan::default()).extent().await?.0 > 0;
+        let is_stored = Reader::new(&stored, &Plan::default()).extent().await?.last_item > 0;
         drop(stored);
         self.has_stored_changes.set(Some(is_stored));
         self.signal.raise();

@@ -165,7 +165,7 @@ impl<H: Host> Follower<H> {
             let reader = Reader::new(&*source, &plan);
             let is_caught_up = reader.state.progress == Progress::CaughtUp && reader.state.failure.is_none();
             if self.stage.get() == Stage::Opening || is_caught_up && target.is_none() {
-                let (last_item, _) = reader.extent().await?;
+                let last_item = reader.extent().await?.last_item;
                 self.was_stored.update(|it| it || last_item > 0 && self.stage.get() == Stage::Opening);
                 target = is_caught_up.then_some(last_item);
             }
@@ -241,7 +241,7 @@ impl<H: Host> Follower<H> {
             list.drop_passed();
         }
         if is_first && start.is_none() {
-            self.add_stored_start(cursor.shortfall, items.len()).await?;
+            self.add_stored_start(cursor, items.len()).await?;
         }
         if has_leapt || !items.is_empty() {
             self.trim();

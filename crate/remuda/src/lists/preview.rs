@@ -59,19 +59,19 @@ impl<H: Host> Follower<H> {
         lacks: &dyn Fn(&List<H::Data>) -> bool,
     ) -> Result<bool, Failure> {
         let source = self.source();
-        let (last_item, stored_end) = loop {
+        let extent = loop {
             let changed = source.changed(true);
             let reader = Reader::new(&*source, &self.opening.plan);
             let extent = reader.extent().await?;
-            if origin == Origin::Store || extent.1 >= end {
+            if origin == Origin::Store || extent.end >= end {
                 break extent;
             }
             reader.state.failure.map_or(Ok(()), Err)?;
             changed.await;
         };
-        self.front.set(Some(last_item + 1));
+        self.front.set(Some(extent.last_item + 1));
         let is_short = || lacks(&self.list.borrow()) && self.has_earlier.get();
         while is_short() && self.add_earlier(count, origin).await? > 0 {}
-        Ok(stored_end >= end && !is_short() && !self.has_unchecked.get() && !self.awaits_key.get())
+        Ok(extent.end >= end && !is_short() && !self.has_unchecked.get() && !self.awaits_key.get())
     }
 }

@@ -7,7 +7,7 @@ use super::follow::{Follower, Stage};
 use super::list::Line;
 use super::Host;
 use crate::messages::position::{is_through, without_id};
-use crate::reader::{may_pass, Link, Origin, Reader, Source};
+use crate::reader::{may_pass, Cursor, Link, Origin, Reader, Source};
 use crate::{Failure, Start};
 
 /// A list that reaches back to a former start loads this many messages at a time.
@@ -16,12 +16,12 @@ const RESTORED_PAGE: usize = 256;
 impl<H: Host> Follower<H> {
     /// Readers of the latest records share their stored items, and the first may have asked for fewer.
     /// Stored records show without a connection. The reader has started with `count` items.
-    pub(super) async fn add_stored_start(&self, shortfall: u32, count: usize) -> Result<(), Failure> {
+    pub(super) async fn add_stored_start(&self, cursor: &Cursor, count: usize) -> Result<(), Failure> {
         let latest = self.opening.latest();
-        if shortfall > 0 {
+        if cursor.stores_earlier {
             self.add_earlier(latest.saturating_sub(self.count()), Origin::Store).await?;
         }
-        self.is_filled.set(shortfall == 0 && count < latest);
+        self.is_filled.set(cursor.shortfall == 0 && count < latest);
         Ok(())
     }
 
@@ -89,7 +89,7 @@ impl<H: Host> Follower<H> {
     async fn note_empty_start(&self) -> Result<(), Failure> {
         if self.opening.start == Start::Now && self.count() == 0 {
             let source = self.source();
-            let (_, end) = Reader::new(&*source, &self.opening.plan).extent().await?;
+            let end = Reader::new(&*source, &self.opening.plan).extent().await?.end;
             let position = source.lineage().position_at(end, &Bytes32::ZERO);
             self.empty_start.replace(Some(without_id(&position).to_owned()));
         }

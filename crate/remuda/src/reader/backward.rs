@@ -48,7 +48,7 @@ impl<S: Source> Reader<'_, S> {
                 Some(Lack::Hole(number)) => Some(number),
                 Some(Lack::Earlier) => None,
             };
-            match self.fetch(hole, missing).await {
+            match self.fetch(hole, missing, before > 1 || missing < count).await {
                 Ok(None) => return Ok(None),
                 Ok(Some(true)) => continue,
                 Ok(Some(false)) => found.is_whole = true,
@@ -82,9 +82,9 @@ impl<S: Source> Reader<'_, S> {
     }
 
     /// Stores about `count` more records, and returns false if there are none. `None` while a request would come too soon.
-    async fn fetch(&self, hole: Option<u64>, count: usize) -> Result<Option<bool>, Failure> {
+    async fn fetch(&self, hole: Option<u64>, count: usize, has_items: bool) -> Result<Option<bool>, Failure> {
         let state = self.source.state();
-        let has_position = self.boundary().await?.is_some();
+        let has_position = has_items || self.read_extent().await?.has_position;
         let is_settled = state.progress != Progress::Behind || state.link == Link::Offline || state.failure.is_some();
         if !(is_settled || has_position && state.link == Link::Open) {
             return Ok(None);

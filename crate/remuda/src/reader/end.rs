@@ -3,7 +3,7 @@
 use remuda_wire::range::StreamPoint;
 use remuda_wire::Remedy;
 
-use super::{Cursor, Link, Next, Numbered, Progress, Reader, Source, Stop, Through};
+use super::{Cursor, Extent, Link, Next, Numbered, Progress, Reader, Source, Stop, Through};
 use crate::messages::position::is_through;
 use crate::{Failure, ReadItem};
 
@@ -27,7 +27,7 @@ impl<S: Source> Reader<'_, S> {
         if self.state.progress == Progress::CaughtUp && self.state.link != Link::Offline {
             self.ask_for_end(cursor).await?;
         }
-        let (last_item, end) = self.extent().await?;
+        let Extent { last_item, end, .. } = self.extent().await?;
         cursor.last_item = cursor.lane_end.filter(|wanted| end >= *wanted).map(|_| last_item);
         let is_stuck =
             self.state.progress == Progress::Untold || self.state.link == Link::Offline || self.state.failure.is_some();
@@ -114,8 +114,8 @@ impl<S: Source> Reader<'_, S> {
     /// If only the provider's word says that it will not, the read does not count as complete.
     async fn end_without_record(&self, through: &str, cursor: &mut Cursor) -> Result<Next, Stop> {
         let lineage = self.source.lineage();
-        let (last_item, end) = self.extent().await?;
-        // Items may have been stored since the read.
+        let Extent { last_item, end, .. } = self.extent().await?;
+        // Items may have been stored since the read, or since the caller's search for the start.
         if cursor.drained_item.replace(last_item) != Some(last_item) {
             return Ok(Next::Now);
         }

@@ -19,7 +19,7 @@ impl<S: Source> Reader<'_, S> {
     pub(super) async fn check_numbers(&self, cursor: &mut Cursor) -> Result<(), Failure> {
         let passed = cursor.after.unwrap_or(0).max(cursor.latest_item);
         if cursor.life != self.state.life && passed > 0 {
-            if self.extent().await?.0 < passed {
+            if self.extent().await?.last_item < passed {
                 return Err(items_gone());
             }
             let number = u64::try_from(cursor.latest_item).unwrap_or(0);

@@ -12,6 +12,8 @@ mod forward;
 mod source;
 mod start;
 
+use std::cell::Cell;
+
 use remuda_position::{Boundary, Store};
 use remuda_wire::range::StreamPoint;
 use remuda_wire::{object, Bytes32, Remedy};
@@ -66,6 +68,8 @@ object! {
         start: Option<i64>,
         /// The records that the stored latest ones lack, and that the provider may have.
         shortfall: u32,
+        /// Whether the device has stored some of those.
+        stores_earlier: bool,
         /// Whether the subscription had no position at first. Its latest records are then those at its head.
         is_new: Option<bool>,
         /// Until it has caught up, it continues after a hole. It fills the hole otherwise.
@@ -131,18 +135,30 @@ impl<T: Into<Failure>> From<T> for Stop {
     }
 }
 
+/// How far a subscription is stored.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Extent {
+    /// False until its first commit.
+    pub has_position: bool,
+    /// The number of its last item.
+    pub last_item: i64,
+    /// The point through which it is verified.
+    pub end: StreamPoint,
+}
+
 /// One look at a subscription.
 pub struct Reader<'a, S> {
     source: &'a S,
     plan: &'a Plan,
     /// It is taken before the store is read, so that the stored items are at least as new.
     pub state: State,
+    extent: Cell<Option<Extent>>,
 }
 
 impl<'a, S: Source> Reader<'a, S> {
     /// Takes the subscription's state.
     pub fn new(source: &'a S, plan: &'a Plan) -> Self {
-        Self { source, plan, state: source.state() }
+        Self { source, plan, state: source.state(), extent: Cell::default() }
     }
 
     /// Gives the next page of items, which may be empty.
@@ -166,16 +182,18 @@ impl<'a, S: Source> Reader<'a, S> {
             self.look_for_end(cursor).await?;
         }
         let (mut items, has_leapt) = match cursor.after {
+            Some(_) if self.has_passed_extent(cursor) => (Vec::new(), false),
             Some(after) => self.read_on(after, cursor).await?,
             None => (self.begin(cursor).await?, false),
         };
         let has_read = !items.is_empty();
         let delay = self.hold_back_unready(&mut items, cursor).await?;
         self.pass(&mut items, cursor);
+        let is_drained = self.plan.through == Through::Never && self.has_passed_extent(cursor);
         let next = match delay {
             _ if cursor.has_ended && !had_ended => Next::End,
             Some(next) => next,
-            None if has_read || has_leapt => Next::Now,
+            None if (has_read || has_leapt) && !is_drained => Next::Now,
             None if had_ended => Next::Drained,
             None => self.end_if_passed(cursor).await?,
         };
@@ -183,23 +201,30 @@ impl<'a, S: Source> Reader<'a, S> {
         Ok(Step { items, has_leapt, next })
     }
 
-    /// The stored position. `None` before the subscription has one.
+    /// It is read once. A caller that has asked for the next change before this look misses no later commit.
     ///
     /// # Errors
     /// A `store/…`.
-    pub async fn boundary(&self) -> Result<Option<Boundary>, Failure> {
-        let key = self.source.key();
-        let stored = self.source.client().store.load(key).await?;
-        Ok(stored.map(|stored| Boundary::stored(key, stored)))
+    pub async fn extent(&self) -> Result<Extent, Failure> {
+        let extent = match self.extent.get() {
+            Some(extent) => extent,
+            None => self.read_extent().await?,
+        };
+        self.extent.set(Some(extent));
+        Ok(extent)
     }
 
-    /// The number of the last stored item, and the point through which the subscription is stored.
-    ///
-    /// # Errors
-    /// A `store/…`.
-    pub async fn extent(&self) -> Result<(i64, StreamPoint), Failure> {
-        let Some(boundary) = self.boundary().await? else { return Ok((0, StreamPoint::START)) };
-        Ok((boundary.last_item().cast_signed(), boundary.end().unwrap_or_default()))
+    async fn read_extent(&self) -> Result<Extent, Failure> {
+        let key = self.source.key();
+        let Some(stored) = self.source.client().store.load(key).await? else { return Ok(Extent::default()) };
+        let boundary = Boundary::stored(key, stored);
+        let end = boundary.end().unwrap_or_default();
+        Ok(Extent { has_position: true, last_item: boundary.last_item().cast_signed(), end })
+    }
+
+    /// Whether this look knows without another read that no item follows the cursor.
+    fn has_passed_extent(&self, cursor: &Cursor) -> bool {
+        self.extent.get().is_some_and(|extent| cursor.after >= Some(extent.last_item))
     }
 
     /// Like an iterator, a reader waits through an outage.

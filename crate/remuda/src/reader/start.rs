@@ -1,6 +1,6 @@
 //! Finds the item after which a reader starts.
 
-use super::{new_key_of, Cursor, Next, Numbered, Progress, Reader, Source, Stop, Through, NEAR_END};
+use super::{new_key_of, Cursor, Extent, Next, Numbered, Progress, Reader, Source, Stop, Through, NEAR_END};
 use crate::messages::position::{is_through, lacks_origin};
 use crate::ReadItem;
 
@@ -28,7 +28,7 @@ impl<S: Source> Reader<'_, S> {
 
     /// The caller looks for the start among the stored items. It must look again if there are more.
     async fn await_start(&self, cursor: &mut Cursor) -> Result<Vec<Numbered>, Stop> {
-        let (last_item, _) = self.extent().await?;
+        let Extent { last_item, .. } = self.extent().await?;
         if cursor.start.replace(last_item) != Some(last_item) {
             return Err(Stop::Until(Next::Now));
         }
@@ -41,16 +41,16 @@ impl<S: Source> Reader<'_, S> {
         if cursor.is_new == Some(true) && is_behind {
             return Err(Stop::Until(Next::Blocked));
         }
-        let boundary = self.boundary().await?;
-        if *cursor.is_new.get_or_insert(boundary.is_none()) && is_behind {
+        let Extent { has_position, last_item, .. } = self.extent().await?;
+        if *cursor.is_new.get_or_insert(!has_position) && is_behind {
             return Err(Stop::Until(Next::Blocked));
         }
-        let last_item = boundary.map_or(0, |it| it.last_item().cast_signed());
         let mut found = self.read_before(last_item + 1, count).await?;
         let all = found.items.len();
         found.items.retain(|(number, _)| *number > 0);
         found.items.reverse();
-        let lacks_none = found.items.is_empty() || found.lack.is_none() && found.items.len() == all;
+        cursor.stores_earlier = found.items.len() < all;
+        let lacks_none = found.items.is_empty() || found.lack.is_none() && !cursor.stores_earlier;
         let records = found.items.iter().filter(|(_, item)| item.takes_place()).count();
         cursor.shortfall = if lacks_none { 0 } else { count.saturating_sub(records).try_into().unwrap_or(0) };
         cursor.start = Some(found.items.first().map_or(last_item, |(first, _)| first - 1));

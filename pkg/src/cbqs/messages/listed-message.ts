@@ -45,7 +45,11 @@ export function toListed<T>(message: Message<T>): ListedMessage<T> {
 }
 
 /** The entry for a row of the outbox that has content. */
-export function toUnsent<T>({ outbox, content, fingerprint, createdAtMs = 0 }: OwnRow, data: T, user: Signer): ListedMessage<T> {
+export function toUnsent<T>(
+  { outbox, content, fingerprint, createdAtMs = 0 }: OwnRow,
+  data: T,
+  user: Signer,
+): ListedMessage<T> {
   const { messageId, state } = outbox;
   return {
     key: keyOf({ messageId, fingerprint }),

@@ -149,7 +149,8 @@ export class MessageList<T> implements ListPage {
     const numbers = this.remuda.session.numbering?.of(key, isFromStart ? ({ ...spec, from: "start" } as never) : spec);
     if (!numbers) return start;
     const after = this.plan.startsAtItem ? BigInt(this.options.after as bigint) : 0n;
-    const found = start === null ? await numbers.resume(after) : { after: start, gap: await numbers.gapBefore(start, last) };
+    const found =
+      start === null ? await numbers.resume(after) : { after: start, gap: await numbers.gapBefore(start, last) };
     this.#shift = await numbers.shift();
     if (found?.gap) this.#noteGap(found.gap);
     return found?.after ?? null;
@@ -289,12 +290,17 @@ export class MessageList<T> implements ListPage {
 
   #judgeItem(handle: number, item: Item, isOfChanges: boolean): Omit<Verdict, "at"> | null {
     // The preview of a message whose erasure waits gives way to the message before it.
-    if (this.plan.preview && "record" in item && this.remuda.session.erasing.has(item.messageId)) return { isInvalid: true };
+    if (this.plan.preview && "record" in item && this.remuda.session.erasing.has(item.messageId))
+      return { isInvalid: true };
     const taken = this.#contents.takeItem(handle, item, isOfChanges);
     const skipped = taken && "reason" in taken ? taken : null;
     const isReported = !isOfChanges && !this.plan.preview;
     if (isReported && (skipped || item.kind === "erasure-order")) this.#reports.takeOnce(item, skipped, this.#fail);
-    return skipped ? (skipped.reason === "invalid" ? { isInvalid: true } : null) : (taken as Omit<Verdict, "at"> | null);
+    return skipped
+      ? skipped.reason === "invalid"
+        ? { isInvalid: true }
+        : null
+      : (taken as Omit<Verdict, "at"> | null);
   }
 
   #noteGap(item: GapItem): void {
@@ -307,7 +313,8 @@ export class MessageList<T> implements ListPage {
     contents.apply(view);
     this.#view = view;
     const { entries } = contents;
-    const isRestored = view.isCaughtUp || view.isRestored || entries.filter(({ message }) => message).length >= this.#former.length;
+    const isRestored =
+      view.isCaughtUp || view.isRestored || entries.filter(({ message }) => message).length >= this.#former.length;
     if (isRestored) this.#former = [];
     this.#shown = this.#former.length > 0 ? withUnsent(this.#former, entries) : entries;
     // Only a new database undoes a catch-up.

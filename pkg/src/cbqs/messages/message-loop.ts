@@ -51,7 +51,8 @@ export class MessageLoop<T> {
   }
 
   async loadEarlier(count = 50, { signal }: Abortable = {}): Promise<Message<T>[]> {
-    if (this.reader.plan.position) throw RemudaError.client("client/invalid-argument", "a position has no `loadEarlier`");
+    if (this.reader.plan.position)
+      throw RemudaError.client("client/invalid-argument", "a position has no `loadEarlier`");
     return abortable({ signal }, () => this.#loads(() => this.#load(count, signal)));
   }
 

@@ -52,7 +52,9 @@ export class SkipReports {
   }
 
   #takeOrder(item: ErasureOrderItem): Promise<void> | void {
-    const news = item.records.filter(({ brokerEpoch, sequence }) => !this.#erased.delete(placeKey(brokerEpoch, sequence)));
+    const news = item.records.filter(
+      ({ brokerEpoch, sequence }) => !this.#erased.delete(placeKey(brokerEpoch, sequence)),
+    );
     // Only the application's `onSkip` needs the positions of an order.
     if (!this.onSkip) return;
     const report = (positions: string[]): void => this.#report({ reason: "erased", item, positions });
@@ -64,7 +66,8 @@ export class SkipReports {
   #report(skipped: Skipped): void {
     const { remuda, lane, onSkip } = this;
     if (onSkip) onSkip(skipped);
-    else if (skipped.reason === "author") remuda.report(authorError("client/author-rejected", `a message in lane ${lane}`));
+    else if (skipped.reason === "author")
+      remuda.report(authorError("client/author-rejected", `a message in lane ${lane}`));
     else if (skipped.reason === "gap") {
       const error = RemudaError.client("client/messages-missing", `lane ${lane}`);
       console.warn(`remuda: ${error.message}`);

@@ -158,8 +158,17 @@ export class Pager {
       return await this.#loads(async () => {
         const missing = this.#shortfall;
         if (!missing) return [];
-        const found = await this.#loadPage(key, missing, this.#oldest ?? (await this.#firstItem(key, {})), signal, true);
-        this.#shortfall &&= Math.max(0, missing - found.filter((item) => isPlaced(item) && !("isRepeat" in item)).length);
+        const found = await this.#loadPage(
+          key,
+          missing,
+          this.#oldest ?? (await this.#firstItem(key, {})),
+          signal,
+          true,
+        );
+        this.#shortfall &&= Math.max(
+          0,
+          missing - found.filter((item) => isPlaced(item) && !("isRepeat" in item)).length,
+        );
         return found;
       });
     } catch (thrown) {
@@ -230,7 +239,9 @@ export class Pager {
     for (;;) {
       const hasChanged = this.statusCheck(key);
       const stored = (await this.numbers(key).shift()).lower(before);
-      const page = await this.#port.call("readEarlier", [key, this.spec, stored, count], signal).catch(this.client.explain);
+      const page = await this.#port
+        .call("readEarlier", [key, this.spec, stored, count], signal)
+        .catch(this.client.explain);
       if (!page) {
         await this.#untilChanged(key, hasChanged, signal);
         continue;

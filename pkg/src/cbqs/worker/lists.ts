@@ -61,10 +61,14 @@ export class Lists {
   }
 
   async #send(): Promise<void> {
-    const news = [...this.#due].map((list) => list.takeNews()).filter(({ view, offered }) => view || offered.length > 0);
+    const news = [...this.#due]
+      .map((list) => list.takeNews())
+      .filter(({ view, offered }) => view || offered.length > 0);
     this.#due.clear();
     if (news.length === 0) return;
-    const updates = news.map(({ id, view, offered }): ListUpdate => ({ id, view, offers: offered.map((it) => it.offer) }));
+    const updates = news.map(
+      ({ id, view, offered }): ListUpdate => ({ id, view, offers: offered.map((it) => it.offer) }),
+    );
     const verdicts = await this.sources.context.callPage<Verdict[][][]>("updateLists", updates);
     for (const [index, { offered }] of news.entries())
       for (const [at, { resolve }] of offered.entries()) resolve(verdicts[index]?.[at] ?? []);
