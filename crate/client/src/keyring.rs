@@ -3,7 +3,6 @@
 //! Rows hold ciphertext. A record is opened when it is read, so one that came before its key opens once the key is here,
 //! and taking a key away closes what it opened.
 
-use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
 use remuda_verify::payload::{open_payloads, seal_payload, SealedPayload};
@@ -15,6 +14,7 @@ use remuda_wire::{Bytes, Bytes24, Remedy};
 use vecmap::VecMap;
 
 use crate::failure::{Failure, NO_KEY};
+use crate::number_set::NumberSet;
 
 /// The data keys that a member holds. Erased when dropped.
 #[derive(Debug, Default)]
@@ -22,7 +22,7 @@ pub struct Keyring {
     /// Ascending.
     keys: VecMap<u64, SecretBytes>,
     /// Generations of which two different keys were given.
-    disputed: BTreeSet<u64>,
+    disputed: NumberSet,
     /// The generation that the chain said last is active.
     active: Option<u64>,
     /// The newest generation that the owner has activated, or that was active while its key was here.
@@ -64,7 +64,7 @@ impl Keyring {
 
     /// Erases the key of a generation. True when there was one.
     pub fn remove(&mut self, generation: u64) -> bool {
-        self.disputed.remove(&generation);
+        self.disputed.remove(generation);
         self.keys.remove(&generation).is_some()
     }
 
@@ -85,7 +85,7 @@ impl Keyring {
 
     /// The key of a generation, unless two different ones were given.
     pub(crate) fn sealing_key(&self, generation: u64) -> Result<&SecretBytes, Failure> {
-        if self.disputed.contains(&generation) {
+        if self.disputed.contains(generation) {
             return Err(generation_conflict());
         }
         self.keys.get(&generation).ok_or_else(no_key)

@@ -36,6 +36,7 @@ mod key_book;
 mod keyring;
 mod load;
 pub mod member_keys;
+mod number_set;
 mod outbox;
 mod outcome;
 mod owner_facts;

@@ -22,7 +22,6 @@ mod stale;
 mod tests;
 mod window;
 
-use alloc::collections::{BTreeSet, VecDeque};
 use alloc::vec::Vec;
 
 use remuda_position::outbox::cursor::Cursor;
@@ -33,6 +32,7 @@ use remuda_wire::request::AppendRequest;
 use remuda_wire::Bytes32;
 
 use crate::failure::Failure;
+use crate::number_set::NumberSet;
 
 pub use clearance::Clearance;
 pub(crate) use entry::Reconciliation;
@@ -123,10 +123,10 @@ pub(crate) struct Outbox {
     /// The cleared entries of the last page. They are told after the next read or write, when their callers have their numbers.
     pub(crate) untold: Vec<AppendUpdate>,
     entries: Entries,
-    kept_durable: VecDeque<u64>,
-    kept_failed: VecDeque<u64>,
+    kept_durable: NumberSet,
+    kept_failed: NumberSet,
     /// Outcomes that are to be forgotten.
-    forgotten: BTreeSet<u64>,
+    forgotten: NumberSet,
     /// Those whose forgetting is being written, and by which write.
     forgetting: Vec<(Writer, u64)>,
     is_settling: bool,
@@ -156,10 +156,6 @@ pub(crate) struct Outbox {
     pub(crate) new_lanes: NewLanes,
 }
 
-fn insert_sorted(numbers: &mut VecDeque<u64>, number: u64) {
-    numbers.insert(numbers.partition_point(|other| *other < number), number);
-}
-
 impl Outbox {
     pub(crate) fn new(key: OutboxKey) -> Self {
         Self {
@@ -173,9 +169,9 @@ impl Outbox {
             cleared: Vec::new(),
             untold: Vec::new(),
             entries: Entries::default(),
-            kept_durable: VecDeque::new(),
-            kept_failed: VecDeque::new(),
-            forgotten: BTreeSet::new(),
+            kept_durable: NumberSet::default(),
+            kept_failed: NumberSet::default(),
+            forgotten: NumberSet::default(),
             forgetting: Vec::new(),
             is_settling: false,
             write_attempts: 0,
@@ -241,14 +237,14 @@ impl Outbox {
             let is_cleared = self.take_cleared(number, &entry.state);
             match &entry.state {
                 OutboxState::Durable(durable) => {
-                    insert_sorted(&mut self.kept_durable, number);
+                    self.kept_durable.insert(number);
                     if entry.order == AppendOrder::Ordered && !self.is_known {
                         let placement =
                             Placement { number, oldest_peer: 0, at: StreamPoint::before(durable.record_id) };
                         self.entries.lane_mut(entry.request.lane_id).placements.add(placement);
                     }
                 }
-                OutboxState::Failed(_) => insert_sorted(&mut self.kept_failed, number),
+                OutboxState::Failed(_) => self.kept_failed.insert(number),
                 _ => {
                     if is_cleared {
                         let client_message_id = entry.request.client_message_id;
@@ -268,7 +264,7 @@ impl Outbox {
     fn forget_oldest(&mut self) {
         // Failures are never forgotten here: they hold payloads that exist nowhere else.
         while self.kept_durable.len() > MAX_KEPT_DURABLE {
-            self.forgotten.extend(self.kept_durable.pop_front());
+            self.forgotten.extend(self.kept_durable.pop_first());
         }
     }
 
@@ -288,14 +284,14 @@ impl Outbox {
     /// Forgets a failure that was seen, or a void entry that is not to be sent again, or takes back what was never sent; what is on its
     /// way goes on.
     pub(crate) fn dismiss(&mut self, number: u64) {
-        let is_read = self.entries.get(number).is_some() || self.kept_failed.binary_search(&number).is_ok();
+        let is_read = self.entries.get(number).is_some() || self.kept_failed.contains(number);
         if !is_read && self.reading != Reading::Done {
             self.dismissed_early.push(number);
         } else if self.entries.get(number).is_some_and(Entry::is_void) {
             self.entries.remove(number);
             self.forgotten.insert(number);
-        } else if let Ok(place) = self.kept_failed.binary_search(&number) {
-            self.forgotten.extend(self.kept_failed.remove(place));
+        } else if self.kept_failed.remove(number) {
+            self.forgotten.insert(number);
         } else if let Some(mut entry) = self.entries.edit(number).filter(|entry| entry.is_at_rest()) {
             entry.fail(&Failure::withdrawn_append());
             entry.is_withdrawn = true;
@@ -311,9 +307,9 @@ impl Outbox {
         });
         // New outcomes replace the oldest ones in the same write.
         let mut forgotten =
-            if writer == Writer::Settle { core::mem::take(&mut self.forgotten) } else { BTreeSet::new() };
+            if writer == Writer::Settle { core::mem::take(&mut self.forgotten) } else { NumberSet::default() };
         while self.kept_durable.len() > MAX_KEPT_DURABLE.saturating_sub(durable) {
-            forgotten.extend(self.kept_durable.pop_front());
+            forgotten.extend(self.kept_durable.pop_first());
         }
         for number in forgotten {
             self.forgetting.push((writer, number));
@@ -352,7 +348,7 @@ impl Outbox {
                 self.forgotten.insert(update.number);
                 continue;
             }
-            insert_sorted(kept, update.number);
+            kept.insert(update.number);
         }
         if writer == Writer::Settle {
             self.is_settling = false;

@@ -1,6 +1,6 @@
 //! One member follows the batches of a key stream.
 
-use alloc::collections::{BTreeSet, VecDeque};
+use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 
 use remuda_position::{RotationKeyAt, StoredItem, StoredItemBody, StoredKeyBatchHeader, StoredStandardRecord};
@@ -22,6 +22,7 @@ use super::kept::{FollowedBatches, GenerationMembers, Kept};
 use super::vouched::Vouched;
 use crate::failure::Failure;
 use crate::keyring::Keyring;
+use crate::number_set::NumberSet;
 
 /// Whose keys are followed, of which stream.
 #[derive(Clone, Debug)]
@@ -120,7 +121,7 @@ pub struct MemberKeys {
     facts: Option<StreamKeyFacts>,
     followed: FollowedBatches,
     /// Generations whose key came from an envelope.
-    opened: BTreeSet<u64>,
+    opened: NumberSet,
     open: Option<OpenBatch>,
     vouched: Vouched,
     /// Reads of the chain that a whole batch waits for. The first that comes may have been asked for before the batch was there.
@@ -140,7 +141,7 @@ impl MemberKeys {
             followed: from_the_start(&config),
             config,
             facts: None,
-            opened: BTreeSet::new(),
+            opened: NumberSet::default(),
             open: None,
             vouched: Vouched::default(),
             reads_due: 0,
@@ -483,7 +484,7 @@ impl MemberKeys {
             return;
         }
         self.told_removed = Some(generation);
-        let last_readable = self.opened.range(..generation).next_back().copied();
+        let last_readable = self.opened.iter().copied().rfind(|opened| *opened < generation);
         self.tell(MemberKeyEvent::Removed { generation, last_readable });
     }
 

@@ -2,7 +2,7 @@
 //!
 //! An entry changes only through an [`Edit`], which updates the index when it is dropped.
 
-use alloc::collections::{BTreeSet, VecDeque};
+use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 use core::ops::{Deref, DerefMut};
 
@@ -12,6 +12,7 @@ use remuda_wire::Bytes32;
 use super::entry::Entry;
 use super::order::Placements;
 use super::window;
+use crate::number_set::NumberSet;
 
 /// The sets of one lane's entries.
 #[derive(Clone, Copy)]
@@ -83,7 +84,7 @@ fn membership(entry: &Entry, session: u64) -> Membership {
 #[derive(Debug)]
 pub(super) struct Lane {
     pub id: Bytes32,
-    sets: [BTreeSet<u64>; LANE_SETS],
+    sets: [NumberSet; LANE_SETS],
     entries: usize,
     /// The payload bytes of [`InLane::Flying`].
     pub flying_bytes: usize,
@@ -105,7 +106,7 @@ impl Lane {
     }
 
     #[allow(clippy::as_conversions, reason = "a variant's position")]
-    pub fn set(&self, set: InLane) -> &BTreeSet<u64> {
+    pub fn set(&self, set: InLane) -> &NumberSet {
         &self.sets[set as usize]
     }
 
@@ -126,7 +127,7 @@ impl Lane {
 
 #[derive(Debug, Default)]
 struct Index {
-    sets: [BTreeSet<u64>; GLOBAL_SETS],
+    sets: [NumberSet; GLOBAL_SETS],
     /// Sorted by id.
     lanes: Vec<Lane>,
     /// Sessions so far, of either kind.
@@ -146,9 +147,9 @@ impl Index {
         for (index, set) in lane.sets.iter_mut().chain(&mut self.sets).enumerate() {
             match (old[index], new[index]) {
                 (false, true) => set.insert(number),
-                (true, false) => set.remove(&number),
-                _ => false,
-            };
+                (true, false) => _ = set.remove(number),
+                _ => {}
+            }
         }
         let bytes = entry.request.payload.len();
         lane.flying_bytes = (lane.flying_bytes + lane.set(InLane::Flying).len() * bytes).saturating_sub(flying * bytes);
@@ -183,7 +184,7 @@ impl Entries {
     }
 
     #[allow(clippy::as_conversions, reason = "a variant's position")]
-    pub fn set(&self, set: Among) -> &BTreeSet<u64> {
+    pub fn set(&self, set: Among) -> &NumberSet {
         &self.index.sets[set as usize]
     }
 
@@ -259,7 +260,7 @@ impl Entries {
 }
 
 /// A copy of a set, for a loop that changes it.
-pub(super) fn numbers(set: &BTreeSet<u64>) -> Vec<u64> {
+pub(super) fn numbers(set: &NumberSet) -> Vec<u64> {
     set.iter().copied().collect()
 }
 

@@ -1,6 +1,5 @@
 //! Which entries are sent now, and when to look again. An event costs one step for each lane, and one for each entry that moves.
 
-use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
 use remuda_position::outbox::{AppendOrder, OutboxState};
@@ -14,6 +13,7 @@ use super::late::outcome_unknown;
 use super::window::{Sharing, Window, MAX_ENTRIES};
 use super::{Outbox, Reading, Reconciliation, MAX_IN_FLIGHT};
 use crate::failure::Failure;
+use crate::number_set::NumberSet;
 
 /// After this many milliseconds past its time, the machine slept. Evidence may then have arrived unread.
 const LATE_MS: u64 = 1_000;
@@ -117,7 +117,7 @@ impl Outbox {
     /// Marks the next entries as sent, and returns those that the database already has as sent. The oldest lane goes first.
     pub(crate) fn due(&mut self, reconcile: Reconcile<'_>, now_ms: u64) -> Vec<(u64, AppendRequest)> {
         self.new_lanes.retry_if_due(now_ms);
-        let mut heads = BTreeSet::new();
+        let mut heads = NumberSet::default();
         let mut place = 0;
         while let Some(lane) = self.entries.lanes().get(place) {
             if let Some((number, _)) = self.passed_over(lane, reconcile).filter(|(_, at_ms)| *at_ms <= now_ms) {

@@ -85,7 +85,7 @@ impl Outbox {
         let Some(lane) = self.entries.lane(&refused.request.lane_id) else { return };
         // An append that has overtaken a held one was sent without it.
         let after = number.max(self.cursor.overtaken_through);
-        let open = lane.set(InLane::Waiting).iter().chain(lane.set(InLane::Flying));
+        let open = lane.set(InLane::Waiting).iter().chain(lane.set(InLane::Flying).iter());
         let successors: Vec<u64> = open.copied().filter(|later| *later > after).collect();
         for later in successors {
             let Some(mut entry) = self.entries.edit(later) else { continue };

@@ -120,7 +120,7 @@ impl Lineage {
     pub fn current_form(&self, position: &str) -> String {
         let given = position::prefix(position);
         let counted = self.0.iter().enumerate().find(|(generation, it)| counted_prefix(*generation, &it.id) == given);
-        position.replacen(given, counted.map_or(given, |(_, stream)| &stream.prefix), 1)
+        [counted.map_or(given, |(_, stream)| &stream.prefix), &position[given.len()..]].concat()
     }
 
     /// The point of the current stream after a position's record. Without a copy, it follows the last copy before it.
