@@ -126,6 +126,8 @@ for (const kind of ["standard", "fast"]) {
     await openInbox(page, team);
     await rows(page, ["b 1 bob: b1", "a 4 bob: a4", "c 0 -"]);
     expect(await page.evaluate(() => rooms.isCaughtUp())).toBe(true);
+    const markOtherLane = (position) => rooms.markRead("b", position).catch(String);
+    expect(await page.evaluate(markOtherLane, positions[3])).toBe("client/no-message");
     const [first] = await say(bob, "c", "c1");
     const bobs = await bob.messages("c");
     await bobs.edit(await bobs.get(first), "c2");

@@ -21,14 +21,16 @@ use remuda_wire::companion::is_companion;
 use remuda_wire::range::StreamPoint;
 use remuda_wire::scope::LaneScope;
 use remuda_wire::{Bytes32, Remedy};
-use serde::de::DeserializeOwned;
+use serde::de::{DeserializeOwned, IgnoredAny};
 
 use super::states::{unread, States};
 use super::InboxRow;
 use crate::authors::place_before;
 use crate::lists::{Conversation, Ends, Signal};
 use crate::messages::connected::Connected;
+use crate::messages::open_list::OpenList;
 use crate::messages::poll::{Asker, LaneState, News, Poll, Question, MAX_LANES};
+use crate::messages::request::options_around;
 use crate::messages::{position, Entry};
 use crate::reader::{may_pass, Origin};
 use crate::turns::Turns;
@@ -168,11 +170,23 @@ impl<T: DeserializeOwned> Lanes<T> {
         let mark = lineage.current_form(position::of_mark(position::check(wanted)?));
         let end = lineage.end_of(&mark).ok_or_else(position::no_message)?;
         if end > lane.mark.get() {
+            if Some(wanted) != last.as_deref() {
+                self.require_in(&lane, &mark).await?;
+            }
             self.poll.source.save_mark(name, &mark).await?;
             lane.mark.set(end);
             self.changed();
         }
         Ok(())
+    }
+
+    /// No mark can be taken back, so another lane's position is refused. Offline, one that is not stored must pass.
+    async fn require_in(&self, lane: &Lane<T>, position: &str) -> Result<(), Failure> {
+        let options = options_around(position.to_owned(), 0);
+        match OpenList::<IgnoredAny>::open(&self.remuda, lane.id, options).await {
+            Err(failure) if !may_pass(&failure) => Err(failure),
+            _ => Ok(()),
+        }
     }
 
     fn changed(&self) {

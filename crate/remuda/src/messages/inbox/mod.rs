@@ -102,7 +102,7 @@ impl<T: DeserializeOwned> Inbox<T> {
     /// It returns once the device has stored the mark, also offline. An open inbox then sends it to the user's other devices.
     ///
     /// # Errors
-    /// `misuse/argument`, `client/no-message` for a position of another tenant, a `store/…`,
+    /// `misuse/argument`, `client/no-message` for a position of another lane, a `store/…`,
     /// or the failure that has ended the connection.
     pub async fn mark_read(&self, lane: &str, position: Option<&str>) -> Result<(), Failure> {
         self.lanes.mark_read(lane, position).await
