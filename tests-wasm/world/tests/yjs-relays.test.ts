@@ -37,10 +37,14 @@ async function start(world, edit, { before, after }) {
   const bot = await team.admin.connect();
   for (let count = 0; count < 9; count++) await put(bot, "later");
   await bot.close();
+  // Her client would halt if the endpoint told it of the removal first.
+  let answer: (value?: unknown) => void;
+  team.delay = new Promise((resolve) => (answer = resolve));
   await before?.(team);
   edit(hers);
   await hers.whenDurable();
   await mallory.close();
+  answer();
   await world.sleep(1_000);
   await page.type(" Signed.").whenDurable();
   await world.sleep(3_000);
