@@ -4,7 +4,7 @@ import { abortable } from "../common/abort.js";
 import { invalid } from "../common/arguments.js";
 import { RemudaError } from "../common/error.js";
 import type { KeyOptions, Profile } from "../common/profile.js";
-import { openKeyStore, transactKeys } from "./key-store.js";
+import { openKeyStore, type StoreSession, transactKeys } from "./key-store.js";
 
 /** An Ed25519 key pair that proves a client holds its grant. Get one from `holderKey` or `generateHolderKey`. */
 export interface HolderKey {
@@ -32,6 +32,12 @@ export function holderOrigin(privateKey: CryptoKey): KeyOrigin | undefined {
 export async function storedPublicKey(name: string, profile: Profile): Promise<Uint8Array | undefined> {
   const { result } = await transactKeys(DATABASE, profile, "readonly", (store) => store.get(name));
   return (result as HolderKey | null | undefined)?.publicKey;
+}
+
+/** Stores a key that is in use, unless that name has one. */
+export async function addHolderKey(name: string, key: HolderKey, profile?: Profile, session?: StoreSession): Promise<void> {
+  const store = await openKeyStore(DATABASE, profile, session);
+  await store.add(name, { version: 1, ...key }).finally(store.close);
 }
 
 /** Deletes the key once for each session. A second call throws `client/signed-out`. */

@@ -6,7 +6,7 @@ import type { MemberKey, SoftwareX25519 } from "./agreement.js";
 import { MEMBER_KEY, agree } from "./agreement.js";
 import { RemudaError } from "../common/error.js";
 import type { KeyOptions, Profile } from "../common/profile.js";
-import type { KeyStore } from "./key-store.js";
+import type { KeyStore, StoreSession } from "./key-store.js";
 import { openKeyStore, transactKeys } from "./key-store.js";
 import { wrap, wrappingKey } from "./wrapping.js";
 
@@ -38,6 +38,12 @@ export async function storedMemberKey(name: string, software: LoadSoftware, { pr
   } finally {
     store.close();
   }
+}
+
+/** Stores a key that is in use, unless that name has one. */
+export async function addMemberKey(name: string, key: MemberKey, profile?: Profile, session?: StoreSession): Promise<void> {
+  const store = await openKeyStore(DATABASE, profile, session);
+  await store.add(`member:${name}`, { version: 1, ...key }).finally(store.close);
 }
 
 /** Deletes the key once for each session. A second call throws `client/signed-out`. */

@@ -3,8 +3,9 @@ import { RemudaError } from "../../common/error.js";
 import { bytesToHex } from "../../common/hex.js";
 import type { KeyOptions } from "../../common/profile.js";
 import type { MemberKey } from "../../keys/agreement.js";
-import { generateHolderKey, type HolderKey, holderKey } from "../../keys/holder-key.js";
-import { isDurable } from "../../keys/user-store.js";
+import { addHolderKey, generateHolderKey, type HolderKey, holderKey } from "../../keys/holder-key.js";
+import { addMemberKey } from "../../keys/member-key.js";
+import { isDurable, type StoreSession } from "../../keys/user-store.js";
 import type { AccessOptions } from "../types.js";
 
 /** These depend on the entry point. */
@@ -20,6 +21,8 @@ export interface DeviceKeys {
   publicKeys: { holderKey: string; memberKey: string };
   /** No client may open before this has resolved. */
   stored: Promise<unknown>;
+  /** Adds those that the browser has deleted. */
+  storeAgain(session: StoreSession | undefined): Promise<unknown>;
 }
 
 /** `isUrgent` is asked late, because a document says only after `connect` has been called that it waits for its first text. */
@@ -43,7 +46,9 @@ export async function deviceKeys(
   void Promise.allSettled([stored]);
   const [holder, memberKey] = await Promise.all([ofHolder.early, ofMember.early]);
   const publicKeys = { holderKey: bytesToHex(holder.publicKey), memberKey: bytesToHex(memberKey.publicKey) };
-  return { holder, memberKey, publicKeys, stored };
+  const storeAgain: DeviceKeys["storeAgain"] = (session) =>
+    Promise.all([addHolderKey(user, holder, profile, session), addMemberKey(user, memberKey, profile, session)]);
+  return { holder, memberKey, publicKeys, stored, storeAgain };
 }
 
 /**

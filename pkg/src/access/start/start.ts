@@ -99,7 +99,7 @@ export class Start {
     const switching = this.#switchUser().catch(this.#report);
     const starting = this.#opening.then(async (remuda) => {
       remuda.addEventListener("failure", keep);
-      if (!this.#options.offline) this.#renewal.attach(remuda);
+      if (!this.#options.offline) this.#attach(remuda);
       await switching;
       return this.#takeOver(remuda).catch((thrown: unknown) => Promise.reject(RemudaError.from(thrown)));
     });
@@ -118,6 +118,24 @@ export class Start {
     this.#early = undefined;
     failures.forEach(this.#report);
     return remuda;
+  }
+
+  #attach(remuda: Remuda): void {
+    this.#renewal.attach(remuda);
+    remuda.addEventListener("failure", ({ detail }) => {
+      if (this.#cache && detail.failure.code === "client/data-lost") this.#storeAgain(remuda).catch(this.#report);
+    });
+  }
+
+  /**
+   * Other tabs need this client's keys, and an offline start its answer and its user.
+   * The data may have been cleared at a sign-out, so the endpoint must name the user first. The renewal stores that answer.
+   */
+  async #storeAgain({ session }: Remuda): Promise<void> {
+    const options = this.#options;
+    await this.#renewal.renew();
+    await this.opener.keys.storeAgain(session.store.session);
+    if (this.given.last) await setLastUser(storeOf(options, userOf(options), this.#user), this.#user);
   }
 
   /** A failure is emitted only after `connect` has resolved, so that the caller has added its listeners. */
