@@ -26,16 +26,16 @@ const record = (item: bigint, more: object = {}) => ({
 const SEALED = { payload: null, sealed: "encryption/no-key" };
 
 /** Messages over a subscription whose answers the test chooses. */
-async function scripted(subscription: object, session: object = {}) {
+async function scripted(subscription: object) {
   const skipped: string[] = [];
-  const remuda = { checkLane: String, session, subscribe: () => subscription, port: { call: async () => 0 } };
+  const remuda = { checkLane: String, session: {}, subscribe: () => subscription, port: { call: async () => 0 } };
   const messages = await openMessages(remuda as never, "chat", { onSkip: ({ reason }) => skipped.push(reason) });
   return { messages, skipped };
 }
 
 test("a gap is reported, and the iteration continues", async () => {
   const { messages, skipped } = await scripted({
-    async *[Symbol.asyncIterator]() {
+    async *iterate() {
       yield* [{ kind: "gap" }, { kind: "transition" }, record(3n, { record: "lane-closed" }), record(4n, SEALED)];
       yield record(5n);
     },
@@ -47,22 +47,10 @@ test.each(["forged", "repeated", "removed"])("a %s record is no message", (autho
   expect(decodeItem(record(1n, { authorship }) as never, undefined)).toMatchObject({ reason: "author" });
 });
 
-test("a record waits for its key from the key stream", async () => {
-  const reads = [record(1n, SEALED), record(1n)];
-  const subscription = {
-    async *[Symbol.asyncIterator]() {
-      yield* [record(1n, SEALED), record(2n)];
-    },
-    read: async () => [reads.shift()],
-  };
-  const { messages } = await scripted(subscription, { followsKeyStream: true });
-  expect(dataOf(await take(messages, 2))).toEqual([1, 2]);
-});
-
 test("a failed page loses no earlier message", async () => {
   const pages = [[record(2n, SEALED), record(3n)], new Error("false page"), [record(1n)]];
   const { messages } = await scripted({
-    async loadEarlier() {
+    async loadBeforeStart() {
       const page = pages.shift();
       if (page instanceof Error) throw page;
       return page;

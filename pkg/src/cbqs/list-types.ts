@@ -20,7 +20,7 @@ export interface ListPlan extends ReadPlan {
   after?: bigint | undefined;
   startsAtItem?: boolean;
   /** Whether it continues a reader of a replaced stream. */
-  isCarried?: boolean;
+  hasCarriedNumbers?: boolean;
   /** Present if it shows the user's unsent messages. */
   user?: { author: string | null; isOwner: boolean } | undefined;
   /** It opens around this position, with `before` and `later` messages. */

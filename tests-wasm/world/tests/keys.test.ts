@@ -79,6 +79,21 @@ test("an append right after a start waits for a key that the last page did not s
   expect(after.keyEvents).toEqual(["opened 0"]);
 });
 
+test("a stored message waits for its key from the key stream", async (world) => {
+  const [{ open }, tab] = [startDemo(world, ...STANDARD, "--encrypted"), world.device().open()];
+  const before = await open(tab, MEMBER);
+  await before.publishKey(0);
+  await before.put("7");
+  const firstOf = async ({ client, lane }) => {
+    for await (const { data } of await client.messages(lane(0), { verification: "receipts" })) return data;
+  };
+  expect(await firstOf(before)).toBe(7);
+  const reloaded = await tab.reload();
+  await deleteDatabase(reloaded, "remuda-data-keys");
+  tab.device.link.latencyMs = [150, 150];
+  expect(await firstOf(await open(reloaded, MEMBER))).toBe(7);
+});
+
 test("a browser without X25519 keeps a wrapped key, and opens envelopes all the same", async (world) => {
   const device = world.device();
   const oldBrowserTab = () => {

@@ -98,6 +98,70 @@ for (const kind of ["fast", "standard"] as const) {
   });
 }
 
+async function evictAll(tab: Tab): Promise<void> {
+  for (const { name } of await tab.realm.scope.indexedDB.databases()) await deleteDatabase(tab, name);
+}
+
+test("after an eviction of all databases, a second tab catches up and a reload starts offline", async (world) => {
+  const team = await startTeam(world, KIND);
+  await say(team, "ben", 1);
+  const tab = team.device("ada").open();
+  const page = await follow(world, await connect(tab));
+  await page.shows(1);
+  await evictAll(tab);
+  await say(team, "ben", 2);
+  await world.sleep(5_000);
+  await page.shows(1, 2);
+
+  const other = tab.device.open();
+  await (await follow(world, await connect(other))).shows(1, 2);
+  await other.close();
+  tab.device.setOnline(false);
+  const offline = await follow(world, await connect(await tab.reload()));
+  await world.eventually(() => expect(offline.entries().map(({ data }) => data)).toEqual([1, 2]));
+});
+
+test("an eviction that comes with a sign-out leaves no offline start", async (world) => {
+  const team = await startTeam(world, KIND);
+  await say(team, "ben", 1);
+  const tab = team.device("ada").open();
+  await (await follow(world, await connect(tab))).shows(1);
+  tab.device.setOnline(false);
+  await evictAll(tab);
+  await world.sleep(5_000);
+  expect(await outcome(connect(await tab.reload()))).toBe("client/access-unreachable");
+});
+
+test("offline, stored messages make up for the erased ones among the latest", async (world) => {
+  const team = await startTeam(world, KIND);
+  await say(team, "ben", 1, 2, 3, 4);
+  const tab = team.device("ada").open();
+  const page = await follow(world, await connect(tab), { from: { last: 2 } });
+  await page.shows(3, 4);
+  await eraseLatest(team).then(() => page.shows(2, 3));
+  await eraseLatest(team).then(() => page.shows(1, 2));
+  tab.device.setOnline(false);
+  const offline = await follow(world, await connect(await tab.reload()), { from: { last: 2 } });
+  await world.eventually(() => expect(offline.entries().map(({ data }) => data)).toEqual([1, 2]));
+});
+
+test("offline, a range ends with its stored messages and their edits, and without unsent ones", async (world) => {
+  const team = await startTeam(world, KIND);
+  await say(team, "ben", 1, 2, 3, 4);
+  const ben = await follow(world, await team.join("ben"));
+  await ben.shows(1, 2, 3, 4);
+  const [after, , through] = ben.entries().map(({ message }) => message.position);
+  await (await ben.chat.edit(ben.entries()[1], 20)).durable;
+  const tab = team.device("ada").open();
+  await (await follow(world, await connect(tab), { after })).shows(20, 3, 4);
+  tab.device.setOnline(false);
+  const remuda = await connect(await tab.reload());
+  await (await remuda.messages("chat")).append(5);
+  const range = await follow(world, remuda, { after, through });
+  await range.ended;
+  expect(range.entries().map(({ data }) => data)).toEqual([20, 3]);
+});
+
 test("a list that was frozen while the browser replaced its database misses no message", async (world) => {
   const team = await startTeam(world, KIND);
   await say(team, "ben", 1);

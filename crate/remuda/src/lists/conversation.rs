@@ -17,7 +17,7 @@ use super::own::Listener;
 use super::surroundings::Surroundings;
 use super::upkeep::unless_offline;
 use super::{Host, Lane, Signal, Use};
-use crate::reader::{may_pass, Origin, Plan, Reader, Source};
+use crate::reader::{may_pass, Origin, Plan, Reader, Source, Through};
 use crate::turns::Turns;
 use crate::{Failure, Start};
 
@@ -97,6 +97,8 @@ impl<H: Host> Conversation<H> {
         Options { opening, around, user }: Options,
         purpose: Use,
     ) -> Result<Self, Failure> {
+        // An unsent message lies after any position.
+        let user = user.filter(|_| !matches!(opening.plan.through, Through::Position(_) | Through::Nothing));
         let signal = Rc::new(Signal::default());
         let messages = Follower::new(host, Lane::Messages, opening, purpose, &signal)?;
         let source = messages.source();

@@ -199,6 +199,10 @@ impl<H: Host> Follower<H> {
                     } else {
                         changed.await;
                     }
+                    // A list that has ended is complete once the connection is lost.
+                    if self.has_ended.get() {
+                        self.signal.raise();
+                    }
                 }
             }
         }

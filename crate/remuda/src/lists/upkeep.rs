@@ -15,10 +15,10 @@ const RESTORED_PAGE: usize = 256;
 
 impl<H: Host> Follower<H> {
     /// Readers of the latest records share their stored items, and the first may have asked for fewer.
-    /// Stored records show without a connection. The reader has started with `count` items.
+    /// Some of the `count` items that this one has started with may be no messages. Stored ones make up for both, also offline.
     pub(super) async fn add_stored_start(&self, cursor: &Cursor, count: usize) -> Result<(), Failure> {
         let latest = self.opening.latest();
-        if cursor.stores_earlier {
+        if cursor.stores_earlier || self.count() < count {
             self.add_earlier(latest.saturating_sub(self.count()), Origin::Store).await?;
         }
         self.is_filled.set(cursor.shortfall == 0 && count < latest);

@@ -65,7 +65,7 @@ impl<H: Host> Conversation<H> {
 
     /// A list that ends at a position is complete only with its changes, unless it cannot get them now.
     pub fn is_complete(&self) -> bool {
-        let is_offline = self.is_ready() && self.messages.source().state().link == Link::Offline;
+        let is_offline = self.has_read_stored() && self.messages.source().state().link == Link::Offline;
         self.messages.has_ended.get() && self.messages.is_caught_up() && (self.is_caught_up() || is_offline)
     }
 

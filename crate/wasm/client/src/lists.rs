@@ -49,7 +49,7 @@ impl Client {
             object,
             client: Rc::clone(&self.0),
             lineage: Rc::clone(&self.2.borrow()),
-            is_carried: flag(plan, "isCarried"),
+            is_carried: flag(plan, "hasCarriedNumbers"),
             ledger: Rc::default(),
         });
         let preview = optional(plan, "preview").map(|it| preview(&it)).transpose()?;

@@ -23,7 +23,7 @@ export function planList<T>(
   const { spec } = remuda.subscribe(subscription);
   const after = toU64(subscription.after, "after");
   const last = typeof subscription.from === "object" && after === 0n ? subscription.from.last : undefined;
-  const isCarried = session.numbering !== undefined;
+  const hasCarriedNumbers = session.numbering !== undefined;
   return {
     ...plan,
     // A list shows an unchecked message, and judges it again later.
@@ -33,9 +33,9 @@ export function planList<T>(
     acceptsGaps: subscription.onGap === "accept",
     mayLeap: session.facts !== undefined,
     last,
-    after: last !== undefined || isCarried ? undefined : after,
+    after: last !== undefined || hasCarriedNumbers ? undefined : after,
     startsAtItem: after > 0n,
-    isCarried,
+    hasCarriedNumbers,
     around: position,
     before: count,
     later: count,

@@ -108,7 +108,11 @@ export class MessageList<T> implements ListPage {
 
   /** Resolves to the number of messages that it has added. */
   async loadEarlier(count = 50, options: Abortable = {}): Promise<number> {
-    if (this.plan.position) throw RemudaError.client("client/invalid-argument", "a position has no `loadEarlier`");
+    if (this.plan.position)
+      throw RemudaError.client(
+        "client/invalid-argument",
+        "`after` a position has no `loadEarlier`; open a list `around` it",
+      );
     return abortable(options, () => this.#load(checkCount(count), false));
   }
 

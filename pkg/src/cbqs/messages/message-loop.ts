@@ -52,7 +52,10 @@ export class MessageLoop<T> {
 
   async loadEarlier(count = 50, { signal }: Abortable = {}): Promise<Message<T>[]> {
     if (this.reader.plan.position)
-      throw RemudaError.client("client/invalid-argument", "a position has no `loadEarlier`");
+      throw RemudaError.client(
+        "client/invalid-argument",
+        "`after` a position has no `loadEarlier`; open a list `around` it",
+      );
     return abortable({ signal }, () => this.#loads(() => this.#load(count, signal)));
   }
 

@@ -156,8 +156,8 @@ class OpenList {
     const { sources } = this.lists;
     const isOwn = lane === this.lane;
     const common = isOwn ? this.#spec : { verification: this.#spec.verification };
-    const leaping = purpose === "latest" && this.plan.mayLeap && { mayLeap: true };
-    const spec = { ...(common as SubscriptionSpec), lanes: [lane], from, ...leaping } as SubscriptionSpec;
+    const history = { from, ...(purpose === "latest" && this.plan.mayLeap && { mayLeap: true }) };
+    const spec = { ...common, lanes: [lane], ...history } as SubscriptionSpec;
     const source = new Source(sources, this.#errors, sources.client.key(spec), spec);
     this.#sources.push(source);
     if (this.#hasEnded) source.close();
