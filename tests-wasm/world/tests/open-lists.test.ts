@@ -126,9 +126,10 @@ test("an eviction that comes with a sign-out leaves no offline start", async (wo
   await say(team, "ben", 1);
   const tab = team.device("ada").open();
   await (await follow(world, await connect(tab))).shows(1);
-  tab.device.setOnline(false);
+  team.decisions.ada = null;
   await evictAll(tab);
   await world.sleep(5_000);
+  tab.device.setOnline(false);
   expect(await outcome(connect(await tab.reload()))).toBe("client/access-unreachable");
 });
 
