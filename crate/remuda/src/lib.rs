@@ -20,6 +20,8 @@ mod connection;
 mod earlier;
 mod erasure;
 mod group_commit;
+#[doc(hidden)]
+pub mod inbox;
 mod item;
 #[doc(hidden)]
 pub mod lists;

@@ -90,8 +90,21 @@ export interface ClientApi {
   generateMemberKey(options?: Abortable): Promise<MemberKey>;
 }
 
-/** The page's half of the client's module, for `signOut` and for X25519 where WebCrypto has none. */
+/** The page's half of the client's module, for `signOut`, for inboxes and for X25519 where WebCrypto has none. */
 const loadGlue = () => import("../../generated/client/remuda_client.js");
+
+let instantiating: Promise<unknown> | undefined;
+
+async function loadPageModule(shared: SharedModule): ReturnType<typeof loadGlue> {
+  const [glue, module] = await Promise.all([loadGlue(), shared.load()]);
+  // A second instance would replace the memory that the first one's objects are in.
+  instantiating ??= glue.default({ module_or_path: module }).catch((thrown: unknown) => {
+    instantiating = undefined;
+    throw thrown;
+  });
+  await instantiating;
+  return glue;
+}
 
 /** Loads all that a later call may need, so that it works offline and after a deploy. A call that lacks its part reports the cause. */
 const loadRest = (): Promise<unknown> => Promise.allSettled([loadGlue(), loadImportedModules()]);
@@ -100,11 +113,7 @@ const loadRest = (): Promise<unknown> => Promise.allSettled([loadGlue(), loadImp
 export function clientApi(wasm: (() => WasmSource | Promise<WasmSource>) | null, start: () => Worker | WorkerLike, isNode = false, reader?: () => URL): ClientApi {
   const shared = new SharedModule(wasm);
   const [prepareWorker, takeWorker, discardWorker] = sharedWorker(start as () => WorkerLike);
-  const software = async () => {
-    const client = await loadGlue();
-    await client.default({ module_or_path: await shared.load() });
-    return client;
-  };
+  const software = () => loadPageModule(shared);
   const onRows = (database: string): CallOnRows => (async (method: keyof RemovalMethods, user: string) => {
     // A browser remembers a failed import until the page reloads. A failure of the WebAssembly itself recurs in the worker.
     const client = await software().catch(() => undefined);
@@ -188,6 +197,7 @@ async function connect(options: ConnectOptions, start: () => Worker | WorkerLike
     return (options.worker ?? start)() as WorkerLike;
   };
   const remuda = new Remuda(Object.assign(spawn, { isCustom: Boolean(options.worker), factory: options.worker ?? start }), options, () => loading);
+  remuda.session.extend({ loadPageModule: () => loadPageModule(shared) });
   const { database, keyName, user, store, stored } = remuda.session;
   // `connect(url)` names the page's user itself.
   if (!isNode && !options.keyName) setPageUser(database, [keyName, user], store, stored);

@@ -1,22 +1,11 @@
 /**
- * The lanes of one inbox as they change. `inbox` and `useInbox` both show this.
- *
- * ```text
- * stored state ─▶ stored preview ─▶ shown
- * poll ─▶ new state ─▶ stored ─▶ the lane's new records are downloaded and verified ─▶ shown
- * ```
- * A lane has a subscription only while its preview is outdated.
+ * Connects the rules of an inbox (`crate/remuda/src/inbox/`) to the poll, the stored rows and the lists of a client.
+ * `inbox` and `useInbox` both show this. A lane has a subscription only while its preview is outdated.
  */
 
+import type { InboxRules } from "../../generated/client/remuda_client.js";
 import { noMessage } from "../cbqs/messages/conversation/errors.js";
-import {
-  type Asker,
-  LanePoll,
-  type LaneState,
-  MAX_LANES,
-  type News,
-  type Question,
-} from "../cbqs/messages/conversation/lane-poll.js";
+import { LanePoll, type News } from "../cbqs/messages/conversation/lane-poll.js";
 import type { ListedMessage } from "../cbqs/messages/listed-message.js";
 import type { Parse } from "../cbqs/messages/message.js";
 import { placeOf } from "../cbqs/messages/placed.js";
@@ -28,8 +17,8 @@ import { RemudaError } from "../common/error.js";
 import { hasCode, unlessOffline } from "../common/failure.js";
 import type { PlaceKey } from "../common/place.js";
 import { limited } from "../common/scheduling.js";
-import { grantedBy, InboxStore } from "./inbox-store.js";
-import { Previews } from "./preview.js";
+import { InboxStore } from "./inbox-store.js";
+import { type Ends, readPreview } from "./preview.js";
 
 /** One lane of an inbox. */
 export interface InboxRow<T> {
@@ -43,48 +32,37 @@ export interface InboxRow<T> {
 
 interface Lane<T> {
   name: string;
-  id: string;
-  /** The provider's last word. */
-  state: LaneState | null;
-  /** The state that `row.last` is current for. */
-  shownState: LaneState | null;
-  /** Null until the device knows the lane, and while the user may not read it. */
-  row: InboxRow<T> | null;
-  /** The position that the user has marked on this device. */
-  mark: string;
-  /** The last place that was sent as a mark. */
-  sentMark: PlaceKey;
-  need: "question" | "nothing" | "right";
+  last: ListedMessage<T> | null;
+  /** It stays the same object until it changes. */
+  row?: InboxRow<T>;
   /** Whether a preview is being read. */
   isReading: boolean;
+  /** Whether its preview has changed for a request to erase. The endpoint may still refuse that. */
+  isHiding?: boolean;
   end: AbortController;
 }
 
-export class InboxLanes<T> implements Asker {
-  /** By name, in the application's order. A lane is null until its stored state is read. */
-  readonly #lanes = new Map<string, Lane<T> | null>();
+export class InboxLanes<T> {
+  /** By name, in the application's order. */
+  readonly #lanes = new Map<string, Lane<T>>();
   readonly #store: InboxStore;
-  readonly #previews: Previews<T>;
-  readonly #poll: LanePoll;
-  /** Stored rows are read and written in the order of the cursors. */
+  /** The first `add` sets it. */
+  #rules!: InboxRules;
+  #poll: LanePoll | undefined;
+  /** The calls of `add` that have not given their lanes to the rules. */
+  #additions = 0;
+  #rows: InboxRow<T>[] | undefined = [];
+  /** The application's calls take effect in their order. */
   readonly #inTurn = limited(1);
-  #cursor: string | null | undefined;
-  #isAnswered = false;
-  /** The lanes for which the inbox has asked for a new grant. */
-  readonly #denied = new Set<string>();
-  /** The lanes whose preview has changed for a request to erase. The endpoint may still refuse that. */
-  readonly #hiding = new WeakSet<Lane<T>>();
   #fail: (thrown: unknown) => void = () => undefined;
   readonly #end = new AbortController();
 
   constructor(
     private readonly remuda: Remuda,
-    parse: Parse<T> | undefined,
-    private readonly changed: () => void,
+    private readonly parse: Parse<T> | undefined,
+    private readonly onChange: () => void,
   ) {
     this.#store = new InboxStore(remuda.session);
-    this.#previews = new Previews(remuda, parse);
-    this.#poll = new LanePoll(remuda, this);
   }
 
   get names(): string[] {
@@ -93,38 +71,44 @@ export class InboxLanes<T> implements Asker {
 
   /** Whether every row is as the provider last described it. */
   get isCaughtUp(): boolean {
-    const isCurrent = (lane: Lane<T> | null): boolean =>
-      lane !== null && (lane.need === "right" || (lane.need === "nothing" && isShown(lane)));
-    return this.#isAnswered && [...this.#lanes.values()].every(isCurrent);
+    return this.#additions === 0 && Boolean(this.#rules?.isCaughtUp());
   }
 
   /** The latest activity first. It is empty once the user was signed out, or has turned out to be another. */
   rows(): InboxRow<T>[] {
     if (this.remuda.hasLostUser) return [];
-    const positionOf = ({ last }: InboxRow<T>): string => last?.message?.position ?? "";
-    const rows = this.#known.flatMap(({ row }) => row ?? []);
-    return rows.sort((a, b) => Number(positionOf(a) < positionOf(b)) - Number(positionOf(a) > positionOf(b)));
+    this.#rows ??= this.#rules?.rows().map(([name, unread]: [string, number]) => this.#rowOf(name, unread)) ?? [];
+    return [...this.#rows];
   }
 
-  /** Runs until `stop` is called or the client ends. Rejects with the failure that ends the inbox. */
+  /** Call it after `add`. Runs until `stop` is called or the client ends. Rejects with the failure that ends the inbox. */
   async follow(): Promise<void> {
     const { remuda } = this;
     const { signal } = this.#end;
+    if (signal.aborted) return;
     const failed = new Promise<never>((_, reject) => {
       this.#fail = (thrown) => remuda.ended || signal.aborted || reject(thrown);
     });
-    remuda.addEventListener("grant", () => this.#askAgain(), { signal });
+    const poll = new LanePoll(remuda, {
+      question: () => ({ ...this.#rules.question(), counts: true }),
+      take: (news) => this.#take(news),
+      refused: this.#fail,
+    });
+    this.#poll = poll;
+    remuda.addEventListener("grant", () => this.#useGrant(), { signal });
     remuda.addEventListener("erasing", () => this.#hideErasing().catch(this.#fail), { signal });
     let wasWaiting = false;
     const onStatus = (): void => {
       const { connection } = remuda.status;
-      if (connection === "open" && wasWaiting) this.#reloadMarks().catch(this.#fail);
+      // Another tab may have stored marks while offline, and have closed since.
+      if (connection === "open" && wasWaiting) this.#loadMarks(this.names).catch(this.#fail);
       wasWaiting = connection === "waiting" || (wasWaiting && connection !== "open");
     };
     remuda.addEventListener("status", onStatus, { signal });
     onStatus();
+    this.#useGrant();
     try {
-      await Promise.race([this.#poll.run(), failed]);
+      await Promise.race([poll.run(), failed]);
     } finally {
       this.stop();
     }
@@ -133,225 +117,176 @@ export class InboxLanes<T> implements Asker {
 
   stop(): void {
     this.#end.abort();
-    this.#poll.stop();
-    for (const lane of this.#known) lane.end.abort();
+    this.#poll?.stop();
+    for (const lane of this.#lanes.values()) lane.end.abort();
   }
 
   /** Resolves once the stored rows of these lanes are shown. */
   async add(names: readonly string[]): Promise<void> {
-    const added = [...new Set(names)].filter((name) => !this.#lanes.has(name));
-    for (const name of added) this.#lanes.set(name, null);
-    const lanes = await this.#inTurn(() => this.#load(added));
-    await Promise.all(lanes.map((lane) => this.#refresh(lane)));
-    this.#poll.wake();
-    this.changed();
+    const added = [...new Set(names)].filter((name) => !this.#lanes.has(name)).map((name) => newLane<T>(name));
+    for (const lane of added) this.#lanes.set(lane.name, lane);
+    this.#additions += 1;
+    try {
+      await this.#inTurn(() => this.#load(added));
+    } catch (thrown) {
+      // The application may add them again.
+      this.remove(added.flatMap(({ name, end }) => (end.signal.aborted ? [] : name)));
+      throw thrown;
+    } finally {
+      this.#additions -= 1;
+      for (const lane of added) lane.isReading = false;
+    }
+    this.#poll?.wake();
+    this.#changed();
   }
 
   remove(names: readonly string[]): void {
     for (const name of names) {
       this.#lanes.get(name)?.end.abort();
       this.#lanes.delete(name);
+      this.#rules?.remove(name);
     }
-    this.changed();
+    this.#show();
   }
 
   /** Resolves once the device has stored the mark. */
   async markRead(name: string, given: string | undefined): Promise<void> {
-    const { session } = this.remuda;
-    if (this.remuda.ended) throw this.remuda.ended;
+    const { session, lists, ended } = this.remuda;
+    if (ended) throw ended;
     // A lane that was added in this turn is loaded first.
     const lane = await this.#inTurn(async () => this.#lanes.get(name));
     if (!lane) throw RemudaError.client("client/invalid-argument", `the inbox has no lane ${name}; \`add\` it first`);
-    const wanted = given ?? lane.row?.last?.message?.position;
+    const last = lane.last?.message?.position;
+    const wanted = given ?? last;
     if (wanted === undefined) return;
-    const { toPosition } = this.remuda.lists;
-    toPosition("position", wanted, session);
-    const position = toPosition("position", markPosition(wanted), session);
-    if (placeOfPosition(session, position) === undefined) throw noMessage(name);
-    if (position > lane.mark && wanted !== lane.row?.last?.message?.position) await this.#requireIn(name, position);
-    if (position <= lane.mark) return;
-    lane.mark = position;
-    this.#show(lane);
-    this.#poll.wake();
+    lists.toPosition("position", wanted, session);
+    const position = lists.toPosition("position", markPosition(wanted), session);
+    const place = placeOfPosition(session, position);
+    if (place === undefined) throw noMessage(name);
+    if (wanted !== last && this.#rules.isUnmarked(name, { place })) await this.#requireIn(name, position, place);
+    if (!this.#rules.isUnmarked(name, { place })) return;
+    this.#rules.mark(name, { place });
+    this.#show();
+    this.#poll?.wake();
     await this.#store.putMark(name, position);
   }
 
   /** No mark can be taken back, so another lane's position is refused. Offline, one that is not stored must pass. */
-  async #requireIn(name: string, position: string): Promise<void> {
+  async #requireIn(name: string, position: string, place: PlaceKey): Promise<void> {
     const { remuda } = this;
-    const place = placeOfPosition(remuda.session, position) ?? "";
     try {
       const { findRecord } = await remuda.lists.loadCalls();
-      const found = place ? await findRecord(remuda, name, place) : undefined;
+      const found = await findRecord(remuda, name, place);
       if (found?.position !== position) throw noMessage(name);
     } catch (thrown) {
       unlessOffline(thrown);
     }
   }
 
-  /** Another tab may have stored marks while offline, and have closed since. */
-  async #reloadMarks(): Promise<void> {
-    const lanes = this.#known;
-    const marks = await this.#store.marks(lanes.map(({ name }) => name));
-    for (const [at, lane] of lanes.entries()) {
-      const mark = marks[at] ?? "";
-      if (mark <= lane.mark) continue;
-      lane.mark = mark;
-      this.#poll.wake();
+  async #openRules(): Promise<InboxRules> {
+    const { session } = this.remuda;
+    const [{ InboxRules }, stored] = await Promise.all([session.loadPageModule(), this.#store.states()]);
+    return new InboxRules({ stored, grant: session.grant, mayHaveExpired: Boolean(session.facts?.expiredBeforeMs) });
+  }
+
+  async #load(added: Lane<T>[]): Promise<void> {
+    const ids = Promise.all(added.map(({ name }) => this.remuda.lane(name)));
+    const [rules, known] = await Promise.all([this.#rules ?? this.#openRules(), ids]);
+    this.#rules = rules;
+    for (const [at, { name, end }] of added.entries()) if (!end.signal.aborted) rules.add(name, known[at] as string);
+    await Promise.all([this.#loadMarks(added.map(({ name }) => name)), ...added.map((lane) => this.#read(lane))]);
+  }
+
+  async #loadMarks(names: string[]): Promise<void> {
+    const marks = await this.#store.marks(names);
+    for (const [at, name] of names.entries()) {
+      const place = marks[at] && placeOfPosition(this.remuda.session, marks[at]);
+      if (!place || !this.#rules.isUnmarked(name, { place })) continue;
+      this.#rules.mark(name, { place });
+      this.#poll?.wake();
     }
+  }
+
+  async #take(news: News): Promise<void> {
+    const { hasChanged, mustStore } = this.#rules.take(news);
+    if (hasChanged) this.#changed();
+    if (mustStore) await this.#store.putStates(this.#rules.toStore(await this.#store.states()));
+  }
+
+  #useGrant(): void {
+    this.#rules.useScope({ grant: this.remuda.session.grant });
+    this.#poll?.wake();
+    this.#changed();
   }
 
   /** The preview of a message whose erasure waits gives way to the message before it. */
   async #hideErasing(): Promise<void> {
     const { erasing } = this.remuda.session;
-    for (const lane of this.#known) {
-      const { state, row } = lane;
-      const isHidden = row?.last && erasing.has(row.last.id);
-      if (!state || !(isHidden || this.#hiding.has(lane))) continue;
-      this.#hiding.add(lane);
-      const { last, isComplete } = await this.#previews.stored(lane.name, state);
-      lane.shownState = isComplete ? state : null;
-      this.#show(lane, last);
-      await this.#refresh(lane);
+    for (const lane of this.#lanes.values()) {
+      lane.isHiding ||= lane.last !== null && erasing.has(lane.last.id);
+      if (!lane.isHiding) continue;
+      this.#rules.outdate(lane.name);
+      await this.#read(lane);
+      this.#changed();
     }
   }
 
-  question(): Question {
-    const asked = this.#known.filter(({ need }) => need === "question").slice(0, MAX_LANES);
-    const marked = this.#known.filter((lane) => lane.need !== "right" && this.#lacksMark(lane)).slice(0, MAX_LANES);
-    const marks = marked.map((lane): [string, PlaceKey] => [lane.id, this.#markPlace(lane)]);
-    return { lanes: asked.map(({ id }) => id), marks, since: this.#cursor ?? null, counts: true };
-  }
-
-  take(news: News, question: Question): Promise<void> {
-    return this.#inTurn(async () => {
-      const hasNews = news.isReset || news.rows.length + news.begun.length > 0;
-      if (hasNews) await this.#store.take(news);
-      this.#cursor = news.cursor;
-      this.#apply(news, new Map(question.marks));
-      if (hasNews || news.denied.length > 0 || !this.#isAnswered) this.changed();
-      this.#isAnswered = true;
-    });
-  }
-
-  refused(error: RemudaError): void {
-    this.#fail(error);
-  }
-
-  get #known(): Lane<T>[] {
-    return [...this.#lanes.values()].filter((lane) => lane !== null);
-  }
-
-  async #load(names: string[]): Promise<Lane<T>[]> {
-    const ids = await Promise.all(names.map((name) => this.remuda.lane(name)));
-    const [{ cursor, states }, marks] = await Promise.all([this.#store.states(ids), this.#store.marks(names)]);
-    if (this.#cursor === undefined) this.#cursor = cursor;
-    const { grant, facts } = this.remuda.session;
-    const hasLane = grantedBy(grant);
-    // No cursor tells of expired messages.
-    const isCurrent = cursor === this.#cursor && !facts?.expiredBeforeMs;
-    return names.flatMap((name, at) => {
-      if (this.#lanes.get(name) !== null) return [];
-      const id = ids[at] as string;
-      const state = ((hasLane?.(id) ?? true) && states[at]) || null;
-      const need = state && isCurrent ? "nothing" : "question";
-      const known = { name, id, state, mark: marks[at] as string, need } as const;
-      const lane = {
-        ...known,
-        shownState: null,
-        row: null,
-        sentMark: "",
-        isReading: false,
-        end: new AbortController(),
-      };
-      this.#lanes.set(name, lane);
-      return [lane];
-    });
-  }
-
-  #apply({ isReset, rows, begun, denied }: News, sentMarks: Map<string, PlaceKey>): void {
-    const states = new Map(rows.map((state) => [state.lane, state]));
-    const [started, refused] = [new Set(begun), new Set(denied)];
-    for (const lane of this.#known) {
-      const state = states.get(lane.id);
-      if (state) {
-        Object.assign(lane, { state, need: "nothing", sentMark: sentMarks.get(lane.id) ?? lane.sentMark });
-        this.#refresh(lane).catch(this.#fail);
-      } else if (refused.has(lane.id)) Object.assign(lane, { row: null, shownState: null, need: "right" });
-      else if (isReset || started.has(lane.id)) lane.need = "question";
+  /** Starts the renewal and the downloads that the rules want. */
+  #changed(): void {
+    this.#show();
+    if (this.#end.signal.aborted || !this.#poll) return;
+    if (this.#rules.wantsGrant()) renew(this.remuda);
+    for (const name of this.#rules.due()) {
+      const lane = this.#lanes.get(name);
+      if (!lane || lane.isReading) continue;
+      this.#download(lane).catch((thrown: unknown) => lane.end.signal.aborted || this.#fail(thrown));
     }
-    // The user may have got a lane since the grant was issued.
-    const isNew = denied.some((lane) => !this.#denied.has(lane));
-    for (const lane of denied) this.#denied.add(lane);
-    if (isNew) renew(this.remuda);
-  }
-
-  /** Lanes are asked about again with a new grant, if that covers them or no longer does. */
-  #askAgain(): void {
-    const hasLane = grantedBy(this.remuda.session.grant);
-    for (const lane of this.#known) {
-      const isGranted = hasLane?.(lane.id) ?? true;
-      if (isGranted !== (lane.need === "right")) continue;
-      lane.need = "question";
-      this.#poll.wake();
-    }
-  }
-
-  /** Shows the lane's state. It resolves before any download. */
-  async #refresh(lane: Lane<T>): Promise<void> {
-    const { state } = lane;
-    if (!state || lane.isReading) return;
-    if (isShown(lane)) return this.#show(lane);
-    lane.isReading = true;
-    if (!lane.row) {
-      const { last, isComplete } = await this.#previews.stored(lane.name, state);
-      if (isComplete) lane.shownState = state;
-      if (isComplete || last) this.#show(lane, last);
-    }
-    this.#download(lane).catch((thrown: unknown) => lane.end.signal.aborted || this.#fail(thrown));
   }
 
   async #download(lane: Lane<T>): Promise<void> {
-    const { signal } = lane.end;
+    const { name, end } = lane;
     const backoff = new Backoff({ firstMs: 500, longestMs: 60_000 }, this.remuda);
-    while (lane.state && !isShown(lane) && lane.need !== "right") {
-      const { state } = lane;
-      const preview = await this.#previews.fetch(lane.name, state, signal).catch((thrown: unknown) => {
-        if (!signal.aborted && hasCode(RemudaError.from(thrown), ["provider/lane-scope-denied"])) lane.need = "right";
+    lane.isReading = true;
+    while (!end.signal.aborted && this.#rules.wanted(name)) {
+      const isComplete = await this.#read(lane, end.signal).catch((thrown: unknown) => {
+        const isDenied = !end.signal.aborted && hasCode(RemudaError.from(thrown), ["provider/lane-scope-denied"]);
+        if (isDenied) this.#rules.deny(name);
         else unlessOffline(thrown);
+        return isDenied;
       });
-      if (preview?.isComplete) lane.shownState = state;
-      if (preview) this.#show(lane, preview.last);
-      if (!preview?.isComplete) await backoff.wait({ signal });
+      this.#show();
+      if (!isComplete) await backoff.wait({ signal: end.signal });
     }
     lane.isReading = false;
-    this.#show(lane);
   }
 
-  #show(lane: Lane<T>, last = lane.row?.last ?? null): void {
-    const { state, row } = lane;
-    if (!state || lane.need === "right") lane.row = null;
-    else {
-      // The provider's count lacks a mark that is on its way, and includes records that are no messages.
-      const place = last?.message && placeOf(last.message.record);
-      const isRead = place && isShown(lane) && (this.#markPlace(lane) >= place || state.mark >= place);
-      const unread = isRead || (!last && isShown(lane)) ? 0 : state.unread;
-      if (row?.last !== last || row.unread !== unread) lane.row = { lane: lane.name, last, unread };
-    }
-    this.changed();
+  /** Reads an outdated preview, and returns whether it is complete. With a signal it downloads what the device lacks. */
+  async #read(lane: Lane<T>, signal?: AbortSignal): Promise<boolean> {
+    const ends: Ends | null = this.#rules.wanted(lane.name);
+    if (!ends) return true;
+    const { last, isComplete } = await readPreview(this.remuda, lane.name, ends, this.parse, signal);
+    if (lane.end.signal.aborted) return true;
+    const { message } = last ?? {};
+    const placed = message && { position: message.position, place: placeOf(message.record) };
+    this.#rules.show(lane.name, { last: placed, ends: isComplete ? ends : null });
+    lane.last = last;
+    return isComplete;
   }
 
-  #markPlace({ mark }: Lane<T>): PlaceKey {
-    return (mark && placeOfPosition(this.remuda.session, mark)) || "";
+  #show(): void {
+    this.#rows = undefined;
+    this.onChange();
   }
 
-  #lacksMark(lane: Lane<T>): boolean {
-    const place = this.#markPlace(lane);
-    return place > lane.sentMark && place > (lane.state?.mark ?? "");
+  #rowOf(name: string, unread: number): InboxRow<T> {
+    const lane = this.#lanes.get(name) as Lane<T>;
+    const { last, row } = lane;
+    lane.row = row?.last === last && row.unread === unread ? row : { lane: name, last, unread };
+    return lane.row;
   }
 }
 
-/** Whether the preview is that of the provider's last word. */
-function isShown({ state, shownState }: Lane<unknown>): boolean {
-  return state !== null && state.end === shownState?.end && state.companionEnd === shownState.companionEnd;
+/** Its stored preview is read first. */
+function newLane<T>(name: string): Lane<T> {
+  return { name, last: null, isReading: true, end: new AbortController() };
 }

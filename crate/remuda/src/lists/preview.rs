@@ -12,7 +12,7 @@ use crate::reader::{Origin, Reader, Source};
 use crate::{Failure, Start};
 
 /// The points after the last records of a lane and of its companion, by the provider's word.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Ends {
     pub lane: StreamPoint,
     pub companion: StreamPoint,

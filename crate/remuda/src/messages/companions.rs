@@ -6,8 +6,9 @@ use std::rc::{Rc, Weak};
 
 use remuda_wire::{Bytes32, Remedy};
 
-use super::poll::{Asker, News, Poll, Question, MAX_LANES};
+use super::poll::{Asker, Poll};
 use super::task::Task;
+use crate::inbox::{Cursor, News, Question, MAX_LANES};
 use crate::lists::{Signal, Word};
 use crate::{Failure, Remuda};
 
@@ -37,7 +38,7 @@ impl Companions {
         let known = self.0.borrow().upgrade();
         let running = known.or_else(|| Some(Rc::new(start(Poll::new(remuda)?))))?;
         self.0.replace(Rc::downgrade(&running));
-        let number = running.watch.words.borrow_mut().add(companion.to_string());
+        let number = running.watch.words.borrow_mut().add(companion);
         running.watch.poll.questions.raise();
         Some(Listener { running, number })
     }
@@ -76,6 +77,8 @@ impl Drop for Listener {
 }
 
 impl Asker for Watch {
+    const COUNTS: bool = false;
+
     fn question(&self) -> Question {
         self.words.borrow().question()
     }
@@ -98,18 +101,18 @@ impl Asker for Watch {
 struct Words {
     listeners: BTreeMap<u64, Watched>,
     last_number: u64,
-    cursor: Option<String>,
+    cursor: Option<Cursor>,
 }
 
 struct Watched {
-    companion: String,
+    companion: Bytes32,
     word: Word,
     /// Whether the word is that of the cursor.
     is_current: bool,
 }
 
 impl Words {
-    fn add(&mut self, companion: String) -> u64 {
+    fn add(&mut self, companion: Bytes32) -> u64 {
         self.last_number += 1;
         self.listeners.insert(self.last_number, Watched { companion, word: Word::Awaited, is_current: false });
         self.last_number
@@ -117,7 +120,7 @@ impl Words {
 
     fn question(&self) -> Question {
         let asked = self.listeners.values().filter(|it| !it.is_current).take(MAX_LANES);
-        let lanes = asked.map(|it| it.companion.clone()).collect();
+        let lanes = asked.map(|it| it.companion).collect();
         Question { lanes, since: self.cursor.clone(), ..Question::default() }
     }
 
@@ -132,7 +135,7 @@ impl Words {
                 watched.is_current = false;
             }
         }
-        self.cursor = Some(news.cursor);
+        self.cursor = news.cursor;
     }
 
     fn miss(&mut self, word: Word) {
@@ -148,15 +151,16 @@ mod tests {
     #[test]
     fn a_companion_is_named_once_and_again_after_a_reset() {
         let mut words = Words::default();
-        let numbers = ["a", "b"].map(|lane| words.add(lane.into()));
+        let numbers = [b'a', b'b'].map(|lane| words.add(Bytes32([lane; 32])));
         let mut answer = |news: News| {
             let question = words.question();
             words.take(news, &question);
-            (question.lanes.concat(), numbers.map(|number| words.listeners[&number].word))
+            let asked: String = question.lanes.iter().map(|lane| char::from(lane.0[0])).collect();
+            (asked, numbers.map(|number| words.listeners[&number].word))
         };
         assert_eq!(answer(News::default()), ("ab".into(), [Word::Empty; 2]));
         let one_begun = [Word::Begun, Word::Empty];
-        assert_eq!(answer(News { begun: vec!["a".into()], ..News::default() }), (String::new(), one_begun));
+        assert_eq!(answer(News { begun: vec![Bytes32([b'a'; 32])], ..News::default() }), (String::new(), one_begun));
         assert_eq!(answer(News { is_reset: true, ..News::default() }), (String::new(), one_begun));
         assert_eq!(answer(News::default()), ("b".into(), one_begun));
     }

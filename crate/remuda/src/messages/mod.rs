@@ -20,6 +20,8 @@ pub mod lineage;
 mod open_list;
 #[cfg(feature = "access")]
 mod poll;
+#[cfg(feature = "access")]
+mod poll_json;
 #[doc(hidden)]
 pub mod position;
 pub(crate) mod repeats;

@@ -6,17 +6,14 @@ use std::rc::Rc;
 use futures_util::future::{select, Either};
 use remuda_web::locks::{try_lock, Lock};
 use remuda_web::network::Pause;
-use remuda_wire::range::StreamPoint;
 use remuda_wire::Remedy;
-use serde::{Deserialize, Serialize};
 
+use super::poll_json;
 use crate::access::Source;
+use crate::inbox::{News, Question};
 use crate::lists::Signal;
-use crate::store_request::store_failure;
 use crate::{Connection, Failure, Remuda};
 
-/// The most lanes, and the most marks, of one request.
-pub const MAX_LANES: usize = 1_024;
 const WAIT_MS: u64 = 20_000;
 /// Changes within this pause travel together.
 const PACE_MS: u64 = 50;
@@ -27,56 +24,10 @@ const INTERVAL_MS: u64 = 2_000;
 /// The application hears of this failure in a row.
 const REPORTED_ATTEMPT: u32 = 4;
 
-#[derive(Debug, Default, Serialize)]
-#[serde(rename_all = "camelCase")]
-pub struct Question {
-    pub lanes: Vec<String>,
-    /// A lane and a place.
-    pub marks: Vec<(String, String)>,
-    pub since: Option<String>,
-    pub counts: bool,
-    pub wait_ms: u64,
-}
-
-#[derive(Debug, Default, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub struct News {
-    pub cursor: String,
-    pub is_reset: bool,
-    pub rows: Vec<LaneState>,
-    pub begun: Vec<String>,
-}
-
-/// The provider's word on a lane. Each point follows a place of the answer.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
-#[serde(rename_all = "camelCase")]
-pub struct LaneState {
-    pub lane: String,
-    pub unread: u64,
-    #[serde(with = "place")]
-    pub mark: StreamPoint,
-    #[serde(with = "place")]
-    pub end: StreamPoint,
-    #[serde(with = "place")]
-    pub companion_end: StreamPoint,
-}
-
-mod place {
-    use remuda_verify::authors::point_after;
-    use remuda_wire::range::StreamPoint;
-    use serde::de::Error;
-    use serde::{Deserialize, Deserializer, Serializer};
-
-    pub fn serialize<S: Serializer>(point: &StreamPoint, serializer: S) -> Result<S::Ok, S::Error> {
-        serializer.serialize_str(&crate::authors::place_before(*point))
-    }
-
-    pub fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<StreamPoint, D::Error> {
-        point_after(&String::deserialize(deserializer)?).ok_or_else(|| D::Error::custom("a place is malformed"))
-    }
-}
-
 pub trait Asker {
+    /// Whether it wants the states of lanes. An answer otherwise names only companions.
+    const COUNTS: bool;
+
     fn question(&self) -> Question;
     async fn take(&self, news: News, question: &Question) -> Result<(), Failure>;
     /// Takes the failure of a request. The poll repeats a refused one only with a new question or connection.
@@ -102,7 +53,7 @@ impl Poll {
         select(pin!(self.repeat(asker)), pin!(self.remuda.until_ended())).await.factor_first().0
     }
 
-    async fn repeat(&self, asker: &impl Asker) -> Result<(), Failure> {
+    async fn repeat<A: Asker>(&self, asker: &A) -> Result<(), Failure> {
         let (mut failures, mut is_first) = (0, true);
         loop {
             let mut woken = select(self.questions.next(), self.remuda.connection_changed());
@@ -110,16 +61,18 @@ impl Poll {
                 woken.await;
                 continue;
             }
-            let mut question = asker.question();
+            let question = asker.question();
+            let ask = |wait_ms| self.ask(poll_json::request(&question, A::COUNTS, wait_ms));
             // A prompt answer comes soon, so a new question waits for it.
             let is_prompt = is_first || failures > 0 || !question.lanes.is_empty() || !question.marks.is_empty();
             let mut pause_ms = PACE_MS;
             let answer = if is_prompt {
-                self.ask(&question).await
+                ask(0).await
             } else {
                 let slot = free_slot().await;
-                (question.wait_ms, pause_ms) = if slot.is_some() { (WAIT_MS, PACE_MS) } else { (0, INTERVAL_MS) };
-                let Either::Left((answer, _)) = select(pin!(self.ask(&question)), &mut woken).await else { continue };
+                let wait_ms;
+                (wait_ms, pause_ms) = if slot.is_some() { (WAIT_MS, PACE_MS) } else { (0, INTERVAL_MS) };
+                let Either::Left((answer, _)) = select(pin!(ask(wait_ms)), &mut woken).await else { continue };
                 answer
             };
             let pause = match answer {
@@ -146,10 +99,8 @@ impl Poll {
         }
     }
 
-    async fn ask(&self, question: &Question) -> Result<News, Failure> {
-        let malformed = |error| store_failure(&format!("the inbox: {error}"));
-        let content = serde_json::to_vec(question).map_err(malformed)?;
-        serde_json::from_slice(&self.source.post(self.remuda.client(), "inbox", content).await?).map_err(malformed)
+    async fn ask(&self, request: Vec<u8>) -> Result<News, Failure> {
+        poll_json::news(&self.source.post(self.remuda.client(), "inbox", request).await?)
     }
 }
 

@@ -11,6 +11,7 @@ mod earlier;
 mod endpoint;
 mod erasure;
 mod group;
+mod inbox;
 mod list_host;
 mod list_view;
 mod lists;

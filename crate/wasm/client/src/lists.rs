@@ -15,7 +15,7 @@ use wasm_bindgen::JsValue;
 
 use crate::calls::{call, settled};
 use crate::client::Client;
-use crate::endpoint::point;
+use crate::inbox::ends;
 use crate::list_host::WorkerHost;
 use crate::list_view::View;
 use crate::object::{number, ToJs};
@@ -120,8 +120,7 @@ impl List {
 }
 
 fn preview(given: &JsValue) -> Result<(Ends, Origin), JsValue> {
-    let ends = Ends { lane: point(given, "end")?, companion: point(given, "companionEnd")? };
-    Ok((ends, if flag(given, "mayFetch") { Origin::Provider } else { Origin::Store }))
+    Ok((ends(given)?, if flag(given, "mayFetch") { Origin::Provider } else { Origin::Store }))
 }
 
 fn options(given: &JsValue) -> Result<Options, JsValue> {

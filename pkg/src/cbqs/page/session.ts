@@ -1,5 +1,6 @@
 /** A client's user, grant, keys and tables. Features read them here, and keep no copy. */
 
+import type * as Glue from "../../../generated/client/remuda_client.js";
 import { openVault, vaultName } from "../../keys/member-vault.js";
 import { type Table, UserStore } from "../../keys/user-store.js";
 import { Sessions, type UserSession } from "../../runtime/sign-out/sessions.js";
@@ -59,6 +60,8 @@ export interface Changes {
   documents: number;
 }
 
+type PageModule = Pick<typeof Glue, "InboxRules">;
+
 /** The parts that `connect(url)` or the owner adds to an open client. */
 interface Extensions {
   /** Signs payloads and gives certificates, on a stream with authors. */
@@ -89,6 +92,8 @@ interface Extensions {
   applyOrders?: (count: number) => Promise<unknown>;
   /** Loads the code that asks the owner to erase a message. */
   loadEraser?: () => Promise<Eraser>;
+  /** Instantiates the client's WebAssembly in the page, for rules that the page calls itself. */
+  loadPageModule?: () => Promise<PageModule>;
   /** The option of `connect(url)`. */
   keepsUnsentEdits?: boolean;
   /** On a successor stream: the nonce of the copy of the lane that a nonce had before. `isLookup` is set for `laneId`. */
@@ -204,6 +209,11 @@ export class Session {
 
   get loadEraser(): Extensions["loadEraser"] {
     return this.#extensions.loadEraser;
+  }
+
+  /** `connect` sets it for every client. */
+  get loadPageModule(): () => Promise<PageModule> {
+    return this.#extensions.loadPageModule as () => Promise<PageModule>;
   }
 
   get applyOrders(): Extensions["applyOrders"] {

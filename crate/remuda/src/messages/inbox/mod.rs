@@ -1,7 +1,6 @@
 //! The last message and the unread count of many lanes: [`Remuda::inbox`].
 
 mod lanes;
-mod states;
 
 use std::cell::Cell;
 use std::rc::Rc;
@@ -23,12 +22,6 @@ pub struct InboxRow<T> {
     pub last: Option<Entry<T>>,
     /// The number of messages after the user's mark, by the provider's word.
     pub unread: u64,
-}
-
-impl<T> InboxRow<T> {
-    fn position(&self) -> Option<&str> {
-        self.last.as_ref()?.position.as_deref()
-    }
 }
 
 impl Remuda {

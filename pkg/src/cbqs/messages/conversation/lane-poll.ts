@@ -40,7 +40,6 @@ export interface News {
   isReset: boolean;
   rows: LaneState[];
   begun: string[];
-  denied: string[];
 }
 
 export interface Asker {
@@ -147,6 +146,6 @@ export class LanePoll {
 
 function parseNews({ status, bytes }: Answer): News | null {
   const news = (status === 200 && jsonObject(bytes)) || {};
-  const hasLists = [news.rows, news.begun, news.denied].every(Array.isArray);
+  const hasLists = [news.rows, news.begun].every(Array.isArray);
   return hasLists && typeof news.cursor === "string" ? (news as unknown as News) : null;
 }
