@@ -95,7 +95,7 @@ export class InboxLanes<T> {
       refused: this.#fail,
     });
     this.#poll = poll;
-    remuda.addEventListener("grant", () => this.#useGrant(), { signal });
+    remuda.addEventListener("grant", () => this.#takeGrant(), { signal });
     remuda.addEventListener("erasing", () => this.#hideErasing().catch(this.#fail), { signal });
     let wasWaiting = false;
     const onStatus = (): void => {
@@ -106,7 +106,7 @@ export class InboxLanes<T> {
     };
     remuda.addEventListener("status", onStatus, { signal });
     onStatus();
-    this.#useGrant();
+    this.#takeGrant();
     try {
       await Promise.race([poll.run(), failed]);
     } finally {
@@ -213,8 +213,8 @@ export class InboxLanes<T> {
     if (mustStore) await this.#store.putStates(this.#rules.toStore(await this.#store.states()));
   }
 
-  #useGrant(): void {
-    this.#rules.useScope({ grant: this.remuda.session.grant });
+  #takeGrant(): void {
+    this.#rules.setScope({ grant: this.remuda.session.grant });
     this.#poll?.wake();
     this.#changed();
   }

@@ -112,7 +112,7 @@ impl Inbox {
     }
 
     /// Takes the lanes of a new grant. The provider gives no news of the others, so their states are dropped.
-    pub fn use_scope(&mut self, scope: LaneScope) {
+    pub fn set_scope(&mut self, scope: LaneScope) {
         self.states.retain(&|lane| scope.contains(lane));
         for lane in &mut self.lanes {
             lane.is_denied = !scope.contains(&lane.id);

@@ -107,12 +107,12 @@ fn a_mark_counts_at_once_and_is_sent_again_only_after_a_reset() {
 fn a_lane_outside_the_grant_asks_for_one_renewal_and_forgets_its_state() {
     let mut inbox = open(&[], &["a", "b"]);
     inbox.question();
-    inbox.use_scope(scope(&["a"]));
+    inbox.set_scope(scope(&["a"]));
     inbox.take(&news(&[("a", 1), ("b", 2)]));
     read_previews(&mut inbox);
     assert_eq!((rows(&inbox), inbox.is_caught_up()), (vec![("a", 3)], true));
     assert_eq!([inbox.wants_grant(), inbox.wants_grant()], [true, false]);
-    inbox.use_scope(LaneScope::Any);
+    inbox.set_scope(LaneScope::Any);
     assert_eq!(asked(&mut inbox), "b");
     // The provider leaves out a lane that it refuses.
     inbox.take(&News::default());

@@ -37,9 +37,9 @@ impl InboxRules {
     }
 
     /// Takes `{ grant }`.
-    #[wasm_bindgen(js_name = useScope)]
-    pub fn use_scope(&mut self, given: &JsValue) -> Result<(), JsValue> {
-        self.0.use_scope(scope(given)?);
+    #[wasm_bindgen(js_name = setScope)]
+    pub fn set_scope(&mut self, given: &JsValue) -> Result<(), JsValue> {
+        self.0.set_scope(scope(given)?);
         Ok(())
     }
 

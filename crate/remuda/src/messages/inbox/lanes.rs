@@ -175,7 +175,7 @@ impl<T: DeserializeOwned> Lanes<T> {
     async fn follow_grants(&self) -> Result<(), Failure> {
         loop {
             let renewed = self.poll.source.next_answer();
-            self.rules.borrow_mut().use_scope(self.poll.source.answer().grant.lane_scope.clone());
+            self.rules.borrow_mut().set_scope(self.poll.source.answer().grant.lane_scope.clone());
             self.changed();
             renewed.await;
         }
