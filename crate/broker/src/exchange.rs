@@ -28,7 +28,7 @@ use crate::presence::Relay;
 use crate::quota::writers;
 use crate::refusal::{Code, Refusal};
 use crate::safeguards::Safeguards;
-use crate::session::{Pending, Session, SessionState, Sessions, Transport};
+use crate::session::{Pending, Proof, Session, SessionState, Sessions, Transport};
 use crate::signer::random32;
 use crate::slots::Slots;
 use crate::upgrade;
@@ -50,6 +50,7 @@ mod open;
 mod removal;
 mod restored;
 mod rewrite;
+mod shared_proof;
 mod stopped;
 mod wait;
 
@@ -321,10 +322,11 @@ impl Exchange {
         &self,
         session: &Session,
         request: &AuthenticatedRequest,
+        proof: Proof,
         state: &mut SessionState,
     ) -> Result<(), Refusal> {
         let chain = &self.env.chain;
-        session.admit(&request.proof, chain.context(), state)?;
+        session.admit((&request.proof, proof), chain.context(), state)?;
         chain.check()?;
         let (now, records, grant) = (self.env.now_ms(), chain.records(), &session.admitted.grant);
         let no_stream = || Refusal::new(Code::StreamNotFound, "this session is of another stream");

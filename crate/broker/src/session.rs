@@ -52,6 +52,15 @@ pub enum Transport {
     LongPoll,
 }
 
+/// Which signature shows that the holder has sent a request.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Proof {
+    /// Its own, which is not checked yet.
+    Own,
+    /// One that it shares with other appends, and that is checked.
+    Shared,
+}
+
 /// An open session.
 #[derive(Debug)]
 pub struct Session {
@@ -112,12 +121,14 @@ impl Session {
     /// 3938, 3910 for a wrong signature, 3911 for a counter that does not rise.
     pub fn admit(
         &self,
-        proof: &RequestProof,
+        (proof, signed_by): (&RequestProof, Proof),
         context: &SigningContext,
         state: &mut SessionState,
     ) -> Result<(), Refusal> {
         check_context(&proof.context, context)?;
-        if proof.session_id != self.id || self.admitted.holder.verify_digest(proof, &proof.digest()).is_err() {
+        let is_signed =
+            signed_by == Proof::Shared || self.admitted.holder.verify_digest(proof, &proof.digest()).is_ok();
+        if proof.session_id != self.id || !is_signed {
             return Err(Refusal::new(Code::InvalidProofOfPossession, "the holder did not sign this request"));
         }
         if proof.counter <= state.counter {

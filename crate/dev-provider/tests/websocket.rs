@@ -7,13 +7,15 @@ use crate::common::{
     Subscriber,
 };
 use crate::host::sleep;
+use ed25519_dalek::Signer;
 use remuda_verify::fast::{FastState, Verification};
 use remuda_wire::chain::EndpointTransport;
-use remuda_wire::frame::{ClientMessage, ServerMessage};
+use remuda_wire::frame::{ClientFrame, ClientMessage, ServerFrame, ServerMessage};
+use remuda_wire::pipelining::Position;
 use remuda_wire::preimage::keccak256;
-use remuda_wire::request::{RequestBody, VerificationMode};
+use remuda_wire::request::{AuthenticatedRequest, RequestBody, VerificationMode};
 use remuda_wire::scope::LaneScope;
-use remuda_wire::Canonical;
+use remuda_wire::{shared_proof, Canonical, Signature, Signed};
 use tungstenite::Message;
 
 fn subscribe(session: Session, verification: Verification) -> Subscriber {
@@ -237,4 +239,47 @@ fn it_resumes_after_a_kill_from_its_boundary() {
     assert!(events
         .iter()
         .any(|event| matches!(event, Event::Transition(transition) if transition.replacement_broker_epoch == 1)));
+}
+
+/// Sends three pipelined appends, of which only the last is signed, and returns the code of each refusal.
+fn send_with_shared_proof(
+    session: &mut Session,
+    alter: impl FnOnce(&mut Vec<AuthenticatedRequest>),
+) -> Vec<Option<u16>> {
+    let mut requests = Vec::new();
+    for _ in 0..3 {
+        session.counter += 1;
+        let append = session.append_body(session.stream.lanes[0], &session.counter.to_string());
+        let mut request = session.prepare(session.counter, RequestBody::Append(append));
+        request.request_id = Position { after: 0, serial: session.counter }.request_id(request.request_id);
+        request.proof.signature = Signature::ZERO;
+        requests.push(request);
+    }
+    let digest = shared_proof::digest(requests.iter().map(|request| request.proof.digest()));
+    requests[2].proof.signature = Signature(session.key.sign(&digest.0).to_bytes());
+    alter(&mut requests);
+    let (socket, count) = (session.socket.as_mut().expect("a socket"), requests.len());
+    for request in requests {
+        socket.send(Message::Binary(ClientFrame(ClientMessage::Request(request)).to_bytes().into()));
+    }
+    let code = |_| match ServerFrame::from_bytes(&socket.bytes()).expect("a frame").0 {
+        ServerMessage::Error(error) => Some(error.code),
+        _ => None,
+    };
+    (0..count).map(code).collect()
+}
+
+#[test]
+fn a_shared_proof_admits_only_the_appends_that_it_covers() {
+    let provider = Provider::start(&fresh_directory("shared-proof"), &[]);
+    let mut session = Session::open_socket(&provider, 1);
+    let mut sent = Vec::new();
+    assert_eq!(send_with_shared_proof(&mut session, |all| sent.clone_from(all)), [None; 3]);
+    assert_eq!(send_with_shared_proof(&mut session, |all| all.clone_from(&sent)), [Some(3911); 3]);
+    assert_eq!(send_with_shared_proof(&mut session, |all| drop(all.remove(0))), [Some(3910); 2]);
+    assert_eq!(send_with_shared_proof(&mut session, |all| all.swap(0, 1)), [Some(3910); 3]);
+    assert_eq!(send_with_shared_proof(&mut session, |all| all[1].proof.counter += 9), [Some(3910); 3]);
+    let too_many = |all: &mut Vec<_>| *all = vec![sent[0].clone(); shared_proof::MAX_APPENDS];
+    assert_eq!(send_with_shared_proof(&mut session, too_many), [Some(3910); shared_proof::MAX_APPENDS]);
+    assert_eq!(send_with_shared_proof(&mut session, |_| ()), [None; 3]);
 }

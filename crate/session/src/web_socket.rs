@@ -13,7 +13,7 @@
 //!
 //! Requests are sent in order, as they are signed: counters are contiguous in the order of sending. Consecutive appends are
 //! signed together, because each signature is a round trip to another thread. Other requests are signed one at a time.
-//! If the session offers joined frames, the requests that were signed together share a message, and so may the peer's frames.
+//! If the session offers joined frames, those appends share one signature and a message. The peer's frames may share one too.
 //! A subscription is granted credit when what is outstanding fell below half of its
 //! target. A connection that brought nothing for long is asked for a sign of life by a credit request that grants nothing,
 //! because a browser tells of no ping.
@@ -24,7 +24,7 @@ use alloc::vec::Vec;
 use remuda_wire::frame::ServerFrame;
 use remuda_wire::request::{Credit, CreditRequest, RequestBody};
 use remuda_wire::response::ResponseBody;
-use remuda_wire::{joined, Bytes32, DecodeError, Remedy, Signature};
+use remuda_wire::{joined, shared_proof, Bytes32, DecodeError, Remedy, Signature};
 use vecmap::VecMap;
 
 use crate::config::SessionConfig;
@@ -44,9 +44,6 @@ use crate::seen::SeenChallenges;
 use crate::slow_link::upload_ms;
 use crate::subscription::Subscriptions;
 use crate::transport_error::TransportError;
-
-/// How many appends may await their signatures together.
-const MAX_SIGNING: usize = 32;
 
 /// A connection that is open or being opened: when the step of the handshake that it is in began, and when it is given up.
 #[derive(Clone, Copy, Debug)]
@@ -567,18 +564,26 @@ impl WebSocketSession {
         if !open.signing.is_empty() {
             return;
         }
-        let room = self.config.max_requests_in_flight.saturating_sub(open.conversation.pending.len()).min(MAX_SIGNING);
-        while open.signing.len() < room && (open.signing.is_empty() || self.queue.starts_with_append()) {
-            let Some((handle, body)) = self.queue.pop() else { return };
+        let room = self.config.max_requests_in_flight.saturating_sub(open.conversation.pending.len());
+        while open.signing.len() < room
+            && (open.signing.is_empty() || self.queue.starts_with_append() && open.signs_more())
+        {
+            let Some((handle, body)) = self.queue.pop() else { break };
             let Some(request_id) = request_id(&open.open, handle, &body, self.entropy.request_id()) else {
                 self.outputs.push_back(Output::Unsent { handle });
                 continue;
             };
             let Some(request) = Signing::new(&mut open.open, handle, body, request_id) else {
-                return self.tell([Output::Unsent { handle }]);
+                if self.granting.remove(&handle).is_none() {
+                    self.outputs.push_back(Output::Unsent { handle });
+                }
+                break;
             };
-            self.outputs.push_back(Output::Sign { digest: request.digest });
             open.signing.push(request);
+        }
+        open.share_signature();
+        for Signing { digest, .. } in open.signing.iter().filter(|it| it.signature.is_none()) {
+            self.outputs.push_back(Output::Sign { digest: *digest });
         }
     }
 
@@ -623,6 +628,29 @@ impl OpenState {
         joined::is_offered(&self.open.session_id())
     }
 
+    /// Whether one more append can be signed together with the waiting requests.
+    fn signs_more(&self) -> bool {
+        let payload_bytes = self.signing.iter().try_fold(0, |bytes, it| match it.request.body() {
+            RequestBody::Append(append) => Some(bytes + append.payload.len()),
+            _ => None,
+        });
+        let can_share = payload_bytes.is_some_and(|bytes| bytes <= shared_proof::MAX_WAITING_BYTES);
+        self.signing.len() < shared_proof::MAX_APPENDS && (can_share || !self.joins_frames())
+    }
+
+    /// Lets the last of several appends sign for all, if the session offers that.
+    fn share_signature(&mut self) {
+        if self.signing.len() < 2 || !self.joins_frames() {
+            return;
+        }
+        let digest = shared_proof::digest(self.signing.iter().map(|it| it.digest));
+        let Some((last, earlier)) = self.signing.split_last_mut() else { return };
+        last.digest = digest;
+        for append in earlier {
+            append.signature = Some(Signature::ZERO);
+        }
+    }
+
     /// The messages of the requests that can be sent now. Those requests then await their answers.
     fn take_signed(&mut self, timeout_ms: u64, now_ms: u64) -> Vec<Vec<u8>> {
         let (joins, mut frames) = (self.joins_frames(), Vec::new());
@@ -636,10 +664,10 @@ impl OpenState {
             self.conversation.pending.push(pending);
             frames.push(request.sign(signature));
         }
-        // A request is answered only after its whole message has arrived.
+        // A request is answered only after the shared signature has arrived.
         let shared_bytes = if joins { frames.iter().map(Vec::len).sum() } else { 0 };
         for (handle, frame) in handles.into_iter().zip(&frames) {
-            let bytes = frame.len().max(joined::MAX_SOCKET_BYTES.min(shared_bytes));
+            let bytes = frame.len().max(shared_bytes);
             self.deadlines.push_back((handle, now_ms, timeout_ms.saturating_add(upload_ms(bytes))));
         }
         if joins {

@@ -73,6 +73,7 @@ pub mod retention;
 pub mod retries;
 pub mod scope;
 pub mod session;
+pub mod shared_proof;
 pub mod signed;
 pub mod snapshot;
 pub mod summary;

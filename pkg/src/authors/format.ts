@@ -35,7 +35,8 @@ const DATE_BYTES = 32;
 /** WebKitGTK crashes when it signs 64 KiB. Larger content is therefore signed by its digest. */
 const MAX_DIRECTLY_SIGNED_BYTES = 60 << 10;
 
-const utf8 = (text: string): Uint8Array => new TextEncoder().encode(text);
+const encoder = /* @__PURE__ */ new TextEncoder();
+const utf8 = (text: string): Uint8Array => encoder.encode(text);
 
 export type Statement = Pick<AuthorCertificate, "user" | "key" | "tenure">;
 

@@ -5,13 +5,14 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use super::shared_proof::SharedProofs;
 use super::wait::Wait;
 use super::{body, Exchange, Staged};
 use crate::deliver::fill;
 use crate::grant::{check_standing, AdmittedGrant};
 use crate::outbox::Outbox;
 use crate::refusal::{Code, Refusal};
-use crate::session::{Pending, Session, SessionState, Transport, CHALLENGE_MS};
+use crate::session::{Pending, Proof, Session, SessionState, Transport, CHALLENGE_MS};
 use remuda_wire::frame::{ClientFrame, ClientMessage, ServerMessage};
 use remuda_wire::request::AuthenticatedRequest;
 use remuda_wire::response::ResponseBody;
@@ -37,6 +38,7 @@ pub struct Connection<'a> {
     turn: usize,
     /// A connection without a session ends then.
     idle_until_ms: u64,
+    shared_proofs: SharedProofs,
     wait: Wait,
 }
 
@@ -50,6 +52,7 @@ impl<'a> Connection<'a> {
             challenges: Vec::new(),
             turn: 0,
             idle_until_ms,
+            shared_proofs: SharedProofs::default(),
             wait: Wait::new(exchange),
         }
     }
@@ -78,13 +81,12 @@ impl<'a> Connection<'a> {
     /// When the store fails: the connection is of no more use.
     pub async fn receive(&mut self, frames: Vec<ClientFrame>) -> anyhow::Result<Vec<Vec<u8>>> {
         let (mut sent, mut staged) = (Vec::new(), Vec::new());
-        let mut frames = frames.into_iter().peekable();
-        let is_pipelined =
-            |frame: &ClientFrame| matches!(&frame.0, ClientMessage::Request(it) if body::is_pipelined(&it.body));
+        let mut frames = self.shared_proofs.take(frames, &self.sessions).into_iter().peekable();
+        let is_pipelined = |frame: &(ClientMessage, Proof)| matches!(&frame.0, ClientMessage::Request(it) if body::is_pipelined(&it.body));
         while let Some(frame) = frames.next() {
             let continues = is_pipelined(&frame) && frames.peek().is_some_and(is_pipelined);
             match frame.0 {
-                ClientMessage::Request(request) => staged.push(self.request(request).await?),
+                ClientMessage::Request(request) => staged.push(self.request(request, frame.1).await?),
                 ClientMessage::OpenSession(open) => sent.extend(single(&self.challenge(open)?)),
                 ClientMessage::CompleteSession(complete) => {
                     let index = self.challenges.iter().position(|it| it.session_id == complete.proof.session_id);
@@ -114,14 +116,18 @@ impl<'a> Connection<'a> {
     }
 
     /// Performs a request. The session is returned if it admitted the request.
-    async fn request(&self, request: AuthenticatedRequest) -> anyhow::Result<(Bytes32, Staged, Option<Arc<Session>>)> {
+    async fn request(
+        &self,
+        request: AuthenticatedRequest,
+        proof: Proof,
+    ) -> anyhow::Result<(Bytes32, Staged, Option<Arc<Session>>)> {
         let request_id = request.request_id;
         let refused = |refusal: Refusal| Ok((request_id, (Err(refusal), None), None));
         let Some(session) = self.sessions.iter().find(|session| session.id == request.proof.session_id) else {
             return refused(Refusal::new(Code::InvalidProofOfPossession, "no such session on this connection"));
         };
         let mut state = session.state.lock().await;
-        if let Err(refusal) = self.exchange.admit(session, &request, &mut state) {
+        if let Err(refusal) = self.exchange.admit(session, &request, proof, &mut state) {
             return refused(refusal);
         }
         let staged = self.exchange.perform(&request_id, request.body, session, &mut state).await?;

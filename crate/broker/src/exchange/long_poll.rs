@@ -13,7 +13,7 @@ use crate::grant::check_standing;
 use crate::outbox::Outbox;
 use crate::pipeline::Pipeline;
 use crate::refusal::{Code, Refusal};
-use crate::session::{Session, SessionState, Transport};
+use crate::session::{Proof, Session, SessionState, Transport};
 
 // The answers to one body leave half of a response to the subscriptions.
 const _: () = assert!(joined::MAX_FRAMES <= bound::MAX_SERVER_FRAMES_PER_BATCH / 2);
@@ -101,8 +101,8 @@ impl Exchange {
             let request_id = request.request_id;
             let continues =
                 body::is_pipelined(&request.body) && requests.peek().is_some_and(|it| body::is_pipelined(&it.body));
-            let admitted =
-                check_room(&request.body, &outbox, state).and_then(|()| self.admit(session, &request, state));
+            let admitted = check_room(&request.body, &outbox, state)
+                .and_then(|()| self.admit(session, &request, Proof::Own, state));
             are_admitted &= admitted.is_ok();
             let performed = match (admitted, request.body) {
                 (Err(refusal), _) => (Err(refusal), None),

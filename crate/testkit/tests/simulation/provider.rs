@@ -192,11 +192,14 @@ impl Provider {
                         unlinker.iter_mut().for_each(|it| it.unlink(&mut message));
                         connection.take(&[message]).await.map(|taken| taken.expect("we send canonical frames"))
                     }
-                    frames = connection.ready() => frames,
+                    frames = connection.ready() => match frames {
+                        Ok(frames) if frames.is_empty() => return,
+                        frames => frames,
+                    },
                 };
                 let mut frames = frames.expect("the provider's store works");
                 unlinker.iter_mut().for_each(|it| frames.iter_mut().for_each(|frame| it.restore(frame)));
-                if frames.is_empty() || frames.into_iter().any(|frame| answers.send(frame).is_err()) {
+                if frames.into_iter().any(|frame| answers.send(frame).is_err()) {
                     return;
                 }
             }
