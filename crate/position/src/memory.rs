@@ -6,7 +6,6 @@ use alloc::rc::Rc;
 use alloc::vec::Vec;
 use core::cell::RefCell;
 
-use remuda_verify::sorted::SortedMap;
 use remuda_wire::request::AppendRequest;
 use remuda_wire::{Bytes32, Canonical};
 
@@ -15,9 +14,7 @@ use crate::history::{erase, share, Answer, Coverage, HistoryStore, HistoryTransa
 use crate::item::RowBytes;
 use crate::outbox::cursor::Cursor;
 use crate::outbox::rows::{self, Address};
-use crate::outbox::{
-    AppendOrder, Enqueued, OutboxChanges, OutboxEntry, OutboxHead, OutboxKey, OutboxWrite, RowChange, HEAD,
-};
+use crate::outbox::{AppendOrder, Enqueued, OutboxChanges, OutboxEntry, OutboxKey, OutboxWrite};
 use crate::store::{Fence, Store, StoreError, Write, WriteSet};
 
 /// Positions, rows and outboxes in three maps.
@@ -48,6 +45,10 @@ impl MemoryStore {
     pub fn fence(&self) -> Fence {
         Fence(self.inner.borrow().fence)
     }
+
+    async fn change_outbox(&self, changes: &OutboxChanges) -> Result<(), StoreError> {
+        address(changes.key).change(&self, &changes.changes).await
+    }
 }
 
 impl Store for MemoryStore {
@@ -66,7 +67,10 @@ impl Store for MemoryStore {
         let catalog = Rc::clone(&self.cached_catalog.borrow());
         for (write, _) in writes {
             let rows = share(&self, &catalog, write.key, &write.rows).await?;
-            self.inner.borrow_mut().write(write, &rows)?;
+            if let Some(changes) = &write.outbox {
+                self.change_outbox(changes).await?;
+            }
+            self.inner.borrow_mut().write(write, &rows);
             erase(&self, &write.orders).await?;
         }
         Ok(())
@@ -94,7 +98,7 @@ impl Store for MemoryStore {
     }
 
     async fn outbox_after(&self, key: OutboxKey, after: u64, max_bytes: usize) -> Result<Vec<OutboxEntry>, StoreError> {
-        address(key).entries(&self, after, u64::MAX, max_bytes).await
+        address(key).entries(&self, after, max_bytes).await
     }
 
     async fn outbox_page(
@@ -108,11 +112,10 @@ impl Store for MemoryStore {
     }
 
     async fn settle(&self, write: &OutboxWrite) -> Result<(), StoreError> {
-        let mut inner = self.inner.borrow_mut();
-        if inner.fence != write.fence.0 {
+        if self.fence() != write.fence {
             return Err(StoreError::Fenced);
         }
-        inner.change_outbox(&write.changes)
+        self.change_outbox(&write.changes).await
     }
 }
 
@@ -122,7 +125,7 @@ fn address(key: OutboxKey) -> Address {
 }
 
 /// No method waits or fails, so a sequence of them is atomic.
-impl rows::Transaction for &MemoryStore {
+impl rows::Rows for &MemoryStore {
     async fn get(&self, key: &[u8]) -> Result<Option<Vec<u8>>, StoreError> {
         Ok(self.inner.borrow().outbox.get(key).cloned())
     }
@@ -140,7 +143,9 @@ impl rows::Transaction for &MemoryStore {
         self.inner.borrow_mut().outbox.remove(key);
         Ok(())
     }
+}
 
+impl rows::Transaction for &MemoryStore {
     async fn commit(self) -> Result<(), StoreError> {
         Ok(())
     }
@@ -235,50 +240,15 @@ impl Inner {
         Ok(())
     }
 
-    fn write(&mut self, write: &WriteSet, rows: &[RowBytes]) -> Result<(), StoreError> {
-        if let Some(changes) = &write.outbox {
-            self.change_outbox(changes)?;
-        }
+    fn write(&mut self, write: &WriteSet, rows: &[RowBytes]) {
         for row in rows {
             self.rows.insert(row_key(write.key, row.first_item), row.bytes.clone());
         }
         self.positions.insert(write.key.0.to_bytes(), write.position.clone());
-        Ok(())
     }
 
     fn load(&self, key: PositionKey) -> Result<Option<StoredPosition>, StoreError> {
         let decode = |bytes: &Vec<u8>| StoredPosition::from_bytes(bytes).map_err(|_| StoreError::Corrupt);
         self.positions.get(&key.0.to_bytes()).map(decode).transpose()
-    }
-
-    fn outbox_head(&self, key: OutboxKey) -> Result<OutboxHead, StoreError> {
-        OutboxHead::stored(self.outbox.get(&address(key).entry_key(HEAD)).map(Vec::as_slice))
-    }
-
-    /// Nothing is written before everything is known to be readable.
-    fn change_outbox(&mut self, changes: &OutboxChanges) -> Result<(), StoreError> {
-        let mut head = self.outbox_head(changes.key)?;
-        let mut rows = SortedMap::new();
-        for change in &changes.changes {
-            let place = address(changes.key).entry_key(change.number());
-            let row = match rows.get(&place) {
-                Some(RowChange::Put(row)) => Some(row),
-                Some(RowChange::Delete) => None,
-                Some(RowChange::Keep) | None => self.outbox.get(&place),
-            };
-            let row = head.change(row.map(Vec::as_slice), change)?;
-            if row != RowChange::Keep {
-                rows.insert(place, row);
-            }
-        }
-        for (place, row) in rows.iter() {
-            match row {
-                RowChange::Put(row) => drop(self.outbox.insert(place.clone(), row.clone())),
-                RowChange::Delete => drop(self.outbox.remove(place)),
-                RowChange::Keep => {}
-            }
-        }
-        self.outbox.insert(address(changes.key).entry_key(HEAD), head.to_bytes());
-        Ok(())
     }
 }

@@ -9,8 +9,10 @@
 //! is another message (CIP-39 §11.1). Numbers ascend in the order of [`crate::Store::enqueue`], from 1, and are not used again.
 //! An entry may be [held](hold) before it is queued. A connected owner stores its own new entries as `Sent`.
 
+mod blocks;
 pub mod cursor;
 pub mod hold;
+mod progress;
 pub mod rows;
 pub mod writes;
 
@@ -23,6 +25,7 @@ use remuda_wire::record::{FastRecordId, RecordId};
 use remuda_wire::request::AppendRequest;
 use remuda_wire::{object, tags, union, Bytes, Bytes32, Reader, Remedy, Text, Writer};
 
+use self::progress::Progress;
 use crate::store::{Fence, StoreError};
 use crate::CheckpointEnd;
 
@@ -166,12 +169,13 @@ object! {
         last_number: u64,
         open_entries: u32,
         open_bytes: u64,
+        progress: Progress,
     }
 }
 
 impl Default for OutboxHead {
     fn default() -> Self {
-        Self { version: VersionOne, last_number: HEAD, open_entries: 0, open_bytes: 0 }
+        Self { version: VersionOne, last_number: HEAD, open_entries: 0, open_bytes: 0, progress: Progress::default() }
     }
 }
 
@@ -182,20 +186,6 @@ impl OutboxHead {
     /// [`StoreError::Corrupt`].
     pub fn stored(row: Option<&[u8]>) -> Result<Self, StoreError> {
         row.map_or_else(|| Ok(Self::default()), |row| Self::from_bytes(row).map_err(|_| StoreError::Corrupt))
-    }
-
-    /// Takes one more request.
-    ///
-    /// # Errors
-    /// [`StoreError::OutboxFull`] above [`MAX_OPEN_ENTRIES`] or [`MAX_OPEN_BYTES`].
-    pub fn enqueue(&mut self, request: &AppendRequest, order: AppendOrder) -> Result<OutboxEntry, StoreError> {
-        let number = self.next_number()?;
-        let entry = OutboxEntry { order, number, state: OutboxState::Queued, request: request.clone(), after: None };
-        if !self.open(&entry) {
-            return Err(StoreError::OutboxFull);
-        }
-        self.last_number = number;
-        Ok(entry)
     }
 
     fn next_number(&self) -> Result<u64, StoreError> {
@@ -213,21 +203,16 @@ impl OutboxHead {
         fits
     }
 
-    /// What a change makes of the row that is stored. Repeating it changes nothing, and what has ended stays as it ended.
-    ///
-    /// # Errors
-    /// [`StoreError::Corrupt`].
-    pub fn change(&mut self, row: Option<&[u8]>, change: &OutboxChange) -> Result<RowChange, StoreError> {
-        let Some(row) = row else { return Ok(RowChange::Keep) };
-        let mut entry = OutboxEntry::from_bytes(row).map_err(|_| StoreError::Corrupt)?;
+    /// Applies a change to a stored entry. Repeating it changes nothing, and an entry that has ended stays as it ended.
+    fn change(&mut self, entry: &mut OutboxEntry, change: &OutboxChange) -> EntryChange {
         match change {
-            OutboxChange::Forget { .. } if entry.state.is_ended() => Ok(RowChange::Delete),
+            OutboxChange::Forget { .. } if entry.state.is_ended() => EntryChange::Delete,
             OutboxChange::Forget { .. } if matches!(entry.state, OutboxState::Void(_)) => {
-                self.close(&entry);
-                Ok(RowChange::Delete)
+                self.close(entry);
+                EntryChange::Delete
             }
-            OutboxChange::Forget { .. } => Ok(RowChange::Keep),
-            OutboxChange::Become { .. } | OutboxChange::Seal { .. } if entry.state.is_ended() => Ok(RowChange::Keep),
+            OutboxChange::Forget { .. } => EntryChange::Keep,
+            OutboxChange::Become { .. } | OutboxChange::Seal { .. } if entry.state.is_ended() => EntryChange::Keep,
             OutboxChange::Become { state, after, .. } | OutboxChange::Seal { state, after, .. } => {
                 if let OutboxChange::Seal { request, .. } = change {
                     let others = self.open_bytes.saturating_sub(size(&entry.request));
@@ -235,14 +220,14 @@ impl OutboxHead {
                     entry.request = request.clone();
                 }
                 if state.is_ended() {
-                    self.close(&entry);
+                    self.close(entry);
                 }
                 if matches!(state, OutboxState::Durable(_)) {
                     entry.request.payload = Bytes::default();
                 }
                 entry.state = state.clone();
                 entry.after = after.filter(|_| !state.is_ended());
-                Ok(RowChange::Put(entry.to_bytes()))
+                EntryChange::Put
             }
         }
     }
@@ -289,6 +274,18 @@ pub enum OutboxChange {
 }
 
 impl OutboxChange {
+    /// The new state and `after`, if the head can hold this change without a look at the entry.
+    const fn progress(&self) -> Option<(&OutboxState, Option<CheckpointEnd>)> {
+        match self {
+            Self::Become {
+                state: state @ (OutboxState::Queued | OutboxState::Sent | OutboxState::Provisional(_)),
+                after,
+                ..
+            } => Some((state, *after)),
+            _ => None,
+        }
+    }
+
     /// Which entry.
     pub const fn number(&self) -> u64 {
         match self {
@@ -297,14 +294,11 @@ impl OutboxChange {
     }
 }
 
-/// What becomes of a stored row.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum RowChange {
-    /// It stays.
+/// The effect of a change on a stored entry.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum EntryChange {
     Keep,
-    /// It is replaced.
-    Put(Vec<u8>),
-    /// It goes.
+    Put,
     Delete,
 }
 

@@ -9,7 +9,8 @@ use std::task::{Context, Poll, Waker};
 use proptest::prelude::*;
 use remuda_position::memory::MemoryStore;
 use remuda_position::outbox::{
-    AppendFailure, DurableAppend, OutboxChange, OutboxChanges, OutboxKey, OutboxState, OutboxWrite, MAX_OPEN_ENTRIES,
+    AppendFailure, AppendOrder, DurableAppend, OutboxChange, OutboxChanges, OutboxKey, OutboxState, OutboxWrite,
+    MAX_OPEN_ENTRIES,
 };
 use remuda_position::{Store, StoreError};
 use remuda_wire::record::{FastRecordId, RecordId};
@@ -29,6 +30,8 @@ pub fn now<T>(future: impl Future<Output = T>) -> T {
 #[derive(Clone, Debug)]
 enum Step {
     Enqueue(u8),
+    /// Appends that share a write, and so their rows.
+    Burst(Vec<u8>),
     /// States for entries by number; `None` forgets. Written again as often as said, as after a commit that went unheard.
     Settle(Vec<(u64, Option<u8>)>, u8),
     TakeOver,
@@ -41,6 +44,7 @@ fn step() -> impl Strategy<Value = Step> {
     prop_oneof![
         4 => any::<u8>().prop_map(Step::Enqueue),
         4 => (prop::collection::vec(change, 1..6), 1..3u8).prop_map(|(changes, times)| Step::Settle(changes, times)),
+        2 => prop::collection::vec(any::<u8>(), 2..9).prop_map(Step::Burst),
         1 => Just(Step::TakeOver),
         1 => (1..24u64).prop_map(Step::Stale),
     ]
@@ -86,6 +90,14 @@ proptest! {
                     prop_assert_eq!(now(store.enqueue(KEY, &request(mark))), Ok(last));
                     model.insert(last, (request(mark), OutboxState::Queued));
                 }
+                Step::Burst(marks) => {
+                    let requests: Vec<_> = marks.iter().map(|mark| (request(*mark), AppendOrder::Ordered)).collect();
+                    for (added, (request, _)) in now(store.enqueue_all(KEY, &requests)).expect("room").into_iter().zip(requests) {
+                        last += 1;
+                        prop_assert_eq!(added, Ok(last));
+                        model.insert(last, (request, OutboxState::Queued));
+                    }
+                }
                 Step::Settle(changes, times) => {
                     let changes: Vec<_> = changes.into_iter().map(|(number, kind)| match kind {
                         Some(kind) => OutboxChange::Become { number, state: state(kind, number), after: None },
@@ -110,6 +122,10 @@ proptest! {
             let entries = now(store.outbox_after(KEY, 0, usize::MAX)).expect("readable");
             let kept: BTreeMap<_, _> = entries.into_iter().map(|entry| (entry.number, (entry.request, entry.state))).collect();
             prop_assert_eq!(&kept, &model);
+            for after in 0..last.min(24) {
+                let next = now(store.outbox_after(KEY, after, 1)).expect("readable").into_iter().map(|entry| entry.number);
+                prop_assert!(next.eq(model.keys().copied().find(|number| *number > after)));
+            }
         }
         // The head counts what is open, however it came to be: exactly the rest still fits.
         let open = model.values().filter(|(_, state)| !state.is_ended()).count();

@@ -218,7 +218,7 @@ pub struct AnyOutboxes<'a> {
     store: &'a AnyStore,
 }
 
-impl rows::Transaction for AnyOutboxes<'_> {
+impl rows::Rows for AnyOutboxes<'_> {
     async fn get(&self, key: &[u8]) -> Result<Option<Vec<u8>>, StoreError> {
         of_either!(self, inner => inner.get(key).await)
     }
@@ -234,7 +234,9 @@ impl rows::Transaction for AnyOutboxes<'_> {
     fn delete(&self, key: &[u8]) -> Result<(), StoreError> {
         of_either!(self, inner => inner.delete(key))
     }
+}
 
+impl rows::Transaction for AnyOutboxes<'_> {
     async fn commit(self) -> Result<(), StoreError> {
         self.store.wrote(match self.kind {
             Kind::Idb(inner) => inner.commit().await,

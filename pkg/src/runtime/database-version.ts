@@ -1,3 +1,3 @@
 // Written by `cargo xtask codegen` from crate/web/src/database/schema.rs. Do not edit.
 
-export const DATABASE_VERSION: number = 4;
+export const DATABASE_VERSION: number = 5;

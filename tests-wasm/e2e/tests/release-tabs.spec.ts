@@ -1,4 +1,4 @@
-/** A tab of the last release beside a tab of this one. They share one database, and all their work arrives once. */
+/** A tab of the last release beside a tab of this one. The old tab halts, and the new one sends all that it has accepted. */
 import { cpSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { BrowserContext, Page } from "@playwright/test";
@@ -7,7 +7,6 @@ import { readDocument } from "remuda/yjs/keeper";
 import { build } from "vite";
 import { lastReleasePackage } from "../../support/last-release.mjs";
 import type {} from "../pages/upgrade/main.js";
-import { FIXTURES, restoreBrowser } from "../release/fixture.js";
 import { follow, put, startHosted } from "../support/hosted.js";
 import { PAGES } from "../support/pages.js";
 import { expect, PRODUCTION, type Programs, test } from "../support/programs.js";
@@ -73,90 +72,91 @@ async function expectArrived(team: Team, file: FileReference, messages: string[]
   expect(await (await getFileBlob(ben, file)).text()).toBe("The file.");
 }
 
-const halted = (page: Page) => page.evaluate(() => window.tab.halted());
+const expectHalted = (old: Page) =>
+  expect.poll(() => old.evaluate(() => window.tab.halted())).toBe("store/newer-version");
 
-test("an old tab leads a new one, and the work of both arrives once", async ({ context, programs }) => {
+test("a running old tab halts, and its unsent work arrives once", async ({ context, programs }) => {
   const { team, old } = await start(context, programs);
   const file = await workInOutage(team, old);
   const today = await load(context, team, "today");
   expect(await open(today)).toBe("open");
-  expect(await today.evaluate(() => window.tab.role())).toBe("follower");
-  await today.evaluate(() => window.tab.say("new"));
-  await today.evaluate(() => window.tab.type(" New."));
+  expect(await today.evaluate(() => window.tab.role())).toBe("owner");
   await endOutage(team, programs);
-  for (const page of [old, today]) await whenSent(page);
-  await expectArrived(team, file, ["unsent", "new"], "Sent. Unsent. New.");
-  for (const page of [old, today]) expect(await halted(page)).toBeFalsy();
+  await whenSent(today);
+  await expectHalted(old);
+  await expectArrived(team, file, ["unsent"], "Sent. Unsent.");
 });
 
-test("a new tab takes over from a closed old one, and sends its work once", async ({ context, programs }) => {
+test("a frozen old tab halts when it wakes, and its unsent work arrives once", async ({ context, programs }) => {
   const { team, old } = await start(context, programs);
   const file = await workInOutage(team, old);
+  const devtools = await context.newCDPSession(old);
+  await devtools.send("Page.setWebLifecycleState", { state: "frozen" });
   const today = await load(context, team, "today");
   expect(await open(today)).toBe("open");
-  await old.close();
+  // The old tab's worker may go on running. With a provider it could send the work, and would then be merely idle.
   await endOutage(team, programs);
+  await whenSent(today);
+  await devtools.send("Page.setWebLifecycleState", { state: "active" });
+  await expectHalted(old);
+  await expectArrived(team, file, ["unsent"], "Sent. Unsent.");
+});
+
+test("an old tab that hangs blocks a new one by name, until it is closed", async ({ context, programs }) => {
+  const { team, old } = await start(context, programs);
+  const file = await workInOutage(team, old);
+  const [worker] = old.workers();
+  await worker.evaluate(() => void setTimeout(() => new Function("for (;;);")()));
+  await endOutage(team, programs);
+  const today = await load(context, team, "today");
+  for (let attempt = 0; attempt < 2; attempt++) expect(await open(today)).toMatch(/^store\/blocked.*Close that tab/);
+  await old.close();
+  await expect.poll(() => open(today)).toBe("open");
   await whenSent(today);
   await expectArrived(team, file, ["unsent"], "Sent. Unsent.");
 });
 
-test("a new tab leads an old page that opens later, and sends its work once", async ({ context, programs }) => {
-  const team = await startHosted(programs, { encrypted: true, authors: true });
-  const today = await load(context, team, "today");
-  expect(await open(today)).toBe("open");
-  await whenSent(today);
-  const old = await load(context, team, "old");
-  expect(await open(old)).toBe("open");
-  await whenSent(old);
-  const file = await workInOutage(team, old);
-  await old.close();
-  await endOutage(team, programs);
-  await whenSent(today);
-  await expectArrived(team, file, ["unsent"], " Unsent.");
-});
-
-for (const leaving of ["old", "today"] as const)
-  test(`a sign-out in the tab "${leaving}" ends the other one`, async ({ context, programs }) => {
-    const { team, old } = await start(context, programs);
-    const today = await load(context, team, "today");
-    expect(await open(today)).toBe("open");
-    await { old, today }[leaving].evaluate(() => window.tab.signOut());
-    await expect.poll(() => halted(leaving === "old" ? today : old)).toBe("client/signed-out");
-  });
-
-test("a tab halts when a later release converts its database, and is told to reload", async ({ context, programs }) => {
-  const team = await startHosted(programs);
-  const today = await load(context, team, "today");
-  expect(await open(today)).toBe("open");
-  await whenSent(today);
-  const later = await load(context, team, "today");
-  await later.evaluate(async () => {
-    const { version } = (await indexedDB.databases()).find(({ name }) => name === "remuda");
-    const request = indexedDB.open("remuda", version + 1);
-    await new Promise((resolve) => request.addEventListener("success", resolve));
-    request.result.close();
-  });
-  await expect(today.evaluate(() => window.tab.say("refused"))).rejects.toThrow(/store\/(evicted|newer-version)/);
-  await expect.poll(() => halted(today)).toBe("store/newer-version");
-  await expect(today.evaluate(() => window.tab.signOut())).rejects.toThrow("store/newer-version");
-  expect(await open(later)).toMatch(/^store\/newer-version.*Reload the page/);
-});
-
-test("a tab that holds an earlier database blocks a new one by name, until it is closed", async ({
+test("an idle old leader refuses appends, and the edits and files that it accepts arrive", async ({
   context,
   programs,
 }) => {
-  const team = await startHosted(programs);
-  const hanging = await context.newPage();
-  await restoreBrowser(join(FIXTURES, "53d1fd2f/fast"), hanging, team.url);
-  // This connection ignores `versionchange`, as a worker that hangs does.
-  await hanging.evaluateHandle(async () => {
-    const request = indexedDB.open("remuda");
-    await new Promise((resolve) => request.addEventListener("success", resolve));
-    return request.result;
-  });
+  const { team, old } = await start(context, programs);
   const today = await load(context, team, "today");
-  for (let attempt = 0; attempt < 2; attempt++) expect(await open(today)).toMatch(/^store\/blocked.*Close that tab/);
-  await hanging.close();
-  await expect.poll(() => open(today)).toBe("open");
+  expect(await open(today)).toBe("open");
+  expect(await today.evaluate(() => window.tab.role())).toBe("owner");
+  await whenSent(today);
+  const file = await old.evaluate(() => window.tab.attach("The file."));
+  await expect(old.evaluate(() => window.tab.say("refused"))).rejects.toThrow(/store\/(evicted|newer-version)/);
+  await expectHalted(old);
+  await old.evaluate(() => window.tab.type(" Late."));
+  await today.evaluate(() => window.tab.say("new"));
+  // The user reloads, as the error says.
+  await old.goto(`${team.url}/today/`);
+  expect(await open(old)).toBe("open");
+  await whenSent(old);
+  await expectArrived(team, file, ["new"], "Sent. Late.");
+});
+
+test("a new tab finishes the sign-out of an old one", async ({ context, programs }) => {
+  const { team, old } = await start(context, programs);
+  const today = await load(context, team, "today");
+  expect(await open(today)).toBe("open");
+  await today.evaluate(() => window.tab.say("secret"));
+  // The old tab cannot delete in the converted database, but it stores its request.
+  await Promise.allSettled([old.evaluate(() => window.tab.signOut())]);
+  await expect.poll(() => today.evaluate(() => window.tab.halted())).toBe("client/signed-out");
+  const countEntries = async () => {
+    const result = (request) =>
+      new Promise((resolve) => request.addEventListener("success", () => resolve(request.result)));
+    const outbox = (await result(indexedDB.open("remuda"))).transaction("outbox").objectStore("outbox");
+    // Tombstones have text keys, which sort before these.
+    return result(outbox.count(IDBKeyRange.lowerBound(new Uint8Array(0))));
+  };
+  await expect.poll(() => today.evaluate(countEntries)).toBe(0);
+});
+
+test("an old page that opens after a new one is told to reload", async ({ context, programs }) => {
+  const team = await startHosted(programs);
+  expect(await open(await load(context, team, "today"))).toBe("open");
+  expect(await open(await load(context, team, "old"))).toMatch(/^store\/newer-version.*Reload the page/);
 });

@@ -125,6 +125,6 @@ for (const offersExtensions of [true, false])
     expect(posts.map((calls) => calls.length)).toEqual([1, count - 1]);
     if (!offersExtensions) return expect(messages.up).toBeGreaterThanOrEqual(count);
     expect((messages.up + messages.down) / count).toBeLessThanOrEqual(0.2);
-    // Each entry is written once in each of its four states.
-    expect(storage.requests / count).toBeLessThanOrEqual(4.1);
+    // The entries of a burst share their rows.
+    expect(storage.requests / count).toBeLessThanOrEqual(0.5);
   });

@@ -2,7 +2,7 @@
 
 use alloc::vec::Vec;
 
-use super::rows::{Address, Transaction};
+use super::rows::{Address, Rows};
 use super::OutboxEntry;
 use crate::StoreError;
 
@@ -33,7 +33,7 @@ impl Cursor {
     /// [`StoreError`].
     pub async fn read(
         mut self,
-        rows: &impl Transaction,
+        rows: &impl Rows,
         outbox: &Address,
         after: u64,
         max_bytes: usize,
@@ -42,12 +42,12 @@ impl Cursor {
         let mut entries = Vec::new();
         if holds.releases != self.releases {
             for gap in core::mem::take(&mut self.gaps) {
-                let released = outbox.entries(rows, gap.after, gap.last, usize::MAX).await?;
+                let released = outbox.between(rows, gap.after, gap.last).await?;
                 self.pass(gap, &released);
                 entries.extend(released);
             }
         }
-        let page = outbox.entries(rows, after, u64::MAX, max_bytes).await?;
+        let page = outbox.entries(rows, after, max_bytes).await?;
         self.pass(Gap { after, last: page.last().map_or(after, |entry| entry.number) }, &page);
         entries.extend(page);
         if holds.barriers.entries == 0 {

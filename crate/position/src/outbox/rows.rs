@@ -2,8 +2,8 @@
 //!
 //! | Key after the outbox's prefix | Row |
 //! |---|---|
-//! | 0 | [`OutboxHead`] |
-//! | n | The ordinary entry n |
+//! | 0 | [`OutboxHead`], with the states of the entries on their way (`progress.rs`) |
+//! | n | The ordinary entry n, perhaps with those just before it (`blocks.rs`) |
 //! | 2⁶⁴ − 1, then 0 | [`Holds`] |
 //! | 2⁶⁴ − 1, then n | The held entry n |
 
@@ -11,16 +11,17 @@ use alloc::vec::Vec;
 
 use remuda_wire::{object, Bytes, Bytes32, Canonical};
 
+use super::blocks::unpack;
 use super::hold::{HeldEntry, Hold, Holds, WITHDRAWN};
 use super::{OutboxEntry, OutboxHead, OutboxKey, OutboxState, HEAD};
 use crate::StoreError;
 
 const HELD: [u8; 8] = u64::MAX.to_be_bytes();
 
-/// One transaction on all outboxes of a store.
+/// The rows of all outboxes of a store, inside a transaction.
 #[allow(async_fn_in_trait, reason = "a page has one thread")]
 #[allow(clippy::missing_errors_doc, reason = "each fails with the store's error")]
-pub trait Transaction {
+pub trait Rows {
     /// Reads one row.
     async fn get(&self, key: &[u8]) -> Result<Option<Vec<u8>>, StoreError>;
     /// The rows from `first` through `last`. At least one where there is one, then no more than `max_bytes`.
@@ -29,6 +30,12 @@ pub trait Transaction {
     fn put(&self, key: &[u8], row: &[u8]) -> Result<(), StoreError>;
     /// Deletes one row.
     fn delete(&self, key: &[u8]) -> Result<(), StoreError>;
+}
+
+/// One transaction on all outboxes of a store.
+#[allow(async_fn_in_trait, reason = "a page has one thread")]
+#[allow(clippy::missing_errors_doc, reason = "it fails with the store's error")]
+pub trait Transaction: Rows {
     /// Waits until all writes are strictly durable.
     async fn commit(self) -> Result<(), StoreError>;
 }
@@ -51,7 +58,7 @@ impl Address {
         Self { user_prefix: Bytes::default(), key: key.0, stream_id }
     }
 
-    pub(crate) fn entry_key(&self, number: u64) -> Vec<u8> {
+    pub(super) fn entry_key(&self, number: u64) -> Vec<u8> {
         [&self.user_prefix[..], &self.key.0, &number.to_be_bytes()].concat()
     }
 
@@ -59,16 +66,16 @@ impl Address {
         [&self.user_prefix[..], &self.key.0, &HELD, &number.to_be_bytes()].concat()
     }
 
-    pub(super) async fn head(&self, rows: &impl Transaction) -> Result<OutboxHead, StoreError> {
+    pub(super) async fn head(&self, rows: &impl Rows) -> Result<OutboxHead, StoreError> {
         OutboxHead::stored(rows.get(&self.entry_key(HEAD)).await?.as_deref())
     }
 
-    pub(super) async fn holds(&self, rows: &impl Transaction) -> Result<Holds, StoreError> {
+    pub(super) async fn holds(&self, rows: &impl Rows) -> Result<Holds, StoreError> {
         rows.get(&self.held_key(HEAD)).await?.map_or_else(|| Ok(Holds::default()), |row| decode(&row))
     }
 
     /// The tenant's outbox: this one, or its last successor.
-    pub(super) async fn current(&self, rows: &impl Transaction) -> Result<(Self, Holds), StoreError> {
+    pub(super) async fn current(&self, rows: &impl Rows) -> Result<(Self, Holds), StoreError> {
         let mut address = self.clone();
         loop {
             let holds = address.holds(rows).await?;
@@ -79,24 +86,9 @@ impl Address {
         }
     }
 
-    /// The ordinary entries after the number `after`, through the number `last`.
-    ///
-    /// # Errors
-    /// [`StoreError`].
-    pub async fn entries(
-        &self,
-        rows: &impl Transaction,
-        after: u64,
-        last: u64,
-        max_bytes: usize,
-    ) -> Result<Vec<OutboxEntry>, StoreError> {
-        let found = rows.range(&self.entry_key(after.saturating_add(1)), &self.entry_key(last), max_bytes).await?;
-        found.iter().map(|row| decode(row)).collect()
-    }
-
     pub(super) async fn held_entries(
         &self,
-        rows: &impl Transaction,
+        rows: &impl Rows,
         after: u64,
         max_bytes: usize,
     ) -> Result<Vec<HeldEntry>, StoreError> {
@@ -108,9 +100,9 @@ impl Address {
     ///
     /// # Errors
     /// [`StoreError`].
-    pub async fn list(&self, rows: &impl Transaction, after: u64, max_bytes: usize) -> Result<Vec<Listed>, StoreError> {
+    pub async fn list(&self, rows: &impl Rows, after: u64, max_bytes: usize) -> Result<Vec<Listed>, StoreError> {
         let mut listed = Vec::new();
-        let ordinary = self.entries(rows, after, u64::MAX, max_bytes).await?;
+        let ordinary = self.entries(rows, after, max_bytes).await?;
         // Tabs look up each of their open entries several times a second.
         if ordinary.first().is_some_and(|first| max_bytes <= 1 && first.number - 1 == after) {
             return Ok(ordinary.into_iter().map(|entry| (None, entry)).collect());
@@ -135,7 +127,7 @@ impl Address {
     ///
     /// # Errors
     /// [`StoreError`].
-    pub async fn list_held(&self, rows: &impl Transaction) -> Result<Vec<HeldEntry>, StoreError> {
+    pub async fn list_held(&self, rows: &impl Rows) -> Result<Vec<HeldEntry>, StoreError> {
         let (current, holds) = self.current(rows).await?;
         if holds.barriers.entries == 0 {
             return Ok(Vec::new());
@@ -147,28 +139,33 @@ impl Address {
     ///
     /// # Errors
     /// [`StoreError`].
-    pub async fn has_successor(&self, rows: &impl Transaction) -> Result<bool, StoreError> {
+    pub async fn has_successor(&self, rows: &impl Rows) -> Result<bool, StoreError> {
         Ok(self.holds(rows).await?.successor.is_some())
     }
 }
 
-/// The lane of a row's append, unless that is durable or withdrawn. `key` lacks the user's prefix.
+/// Adds the lane of each of a row's appends that is neither durable nor withdrawn. `key` lacks the user's prefix.
 ///
 /// # Errors
 /// [`StoreError::Corrupt`].
-pub fn unsent_lane(key: &[u8], row: &[u8]) -> Result<Option<Bytes32>, StoreError> {
+pub fn add_unsent_lanes(key: &[u8], row: &[u8], lanes: &mut Vec<Bytes32>) -> Result<(), StoreError> {
     if key.ends_with(&HEAD.to_be_bytes()) {
-        return Ok(None);
+        return Ok(());
     }
+    let mut add = |entry: OutboxEntry| match entry.state {
+        OutboxState::Durable(_) => {}
+        OutboxState::Failed(failure) if &*failure.code == WITHDRAWN => {}
+        _ => lanes.push(entry.request.lane_id),
+    };
     let is_held = key.get(size_of::<Bytes32>()..).is_some_and(|rest| rest.starts_with(&HELD));
-    let entry = if is_held { decode::<HeldEntry>(row)?.entry } else { decode(row)? };
-    Ok(match entry.state {
-        OutboxState::Durable(_) => None,
-        OutboxState::Failed(failure) if &*failure.code == WITHDRAWN => None,
-        _ => Some(entry.request.lane_id),
-    })
+    if is_held {
+        add(decode::<HeldEntry>(row)?.entry);
+    } else {
+        unpack(row)?.into_iter().for_each(|(entry, _)| add(entry));
+    }
+    Ok(())
 }
 
-fn decode<T: Canonical>(row: &[u8]) -> Result<T, StoreError> {
+pub(super) fn decode<T: Canonical>(row: &[u8]) -> Result<T, StoreError> {
     T::from_bytes(row).map_err(|_| StoreError::Corrupt)
 }

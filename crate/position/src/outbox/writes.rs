@@ -6,7 +6,7 @@ use remuda_wire::request::AppendRequest;
 use remuda_wire::Canonical;
 
 use super::hold::{Action, Barriers, Decided, Decision, HeldEntry, Hold, Holds, PageId};
-use super::rows::{Address, Transaction};
+use super::rows::{Address, Rows, Transaction};
 use super::{AppendFailure, AppendOrder, OutboxEntry, OutboxHead, OutboxState, HEAD};
 use crate::{CheckpointEnd, StoreError};
 
@@ -60,7 +60,7 @@ impl Address {
         let may_hold = appends.iter().any(|append| append.hold.is_some());
         let (outbox, mut holds) = if may_hold { self.current(&rows).await? } else { (self.clone(), Holds::default()) };
         let mut head = outbox.head(&rows).await?;
-        let mut results = Vec::new();
+        let (mut results, mut ordinary) = (Vec::new(), Vec::new());
         for NewEntry { request, order, hold, failure, is_cleared, after } in appends {
             let hold = match hold.unwrap_or(Hold::Behind) {
                 Hold::Behind if outbox != *self => Hold::Moved,
@@ -77,7 +77,7 @@ impl Address {
             if is_held {
                 rows.put(&outbox.held_key(number), &new.to_bytes())?;
             } else if head.open(&new.entry) {
-                rows.put(&outbox.entry_key(number), &new.entry.to_bytes())?;
+                ordinary.push(new.entry);
             } else {
                 results.push(Err(StoreError::OutboxFull));
                 continue;
@@ -85,6 +85,7 @@ impl Address {
             head.last_number = number;
             results.push(Ok(Added { number, is_held, is_sent }));
         }
+        outbox.put_entries(&rows, &ordinary)?;
         if holds.barriers.entries > 0 {
             outbox.put_holds(&rows, &holds)?;
         }
@@ -131,24 +132,23 @@ impl Address {
         Ok(decided)
     }
 
-    async fn release(
-        &self,
-        rows: &impl Transaction,
-        holds: &mut Holds,
-        released: &[OutboxEntry],
-    ) -> Result<(), StoreError> {
+    async fn release(&self, rows: &impl Rows, holds: &mut Holds, released: &[OutboxEntry]) -> Result<(), StoreError> {
         let Some(first) = released.first() else { return Ok(()) };
-        let later = self.entries(rows, first.number, u64::MAX, usize::MAX).await?;
+        let later = self.entries(rows, first.number, usize::MAX).await?;
         let has_overtaken = |other: &&OutboxEntry| {
             released.iter().any(|entry| entry.number < other.number && entry.request.lane_id == other.request.lane_id)
         };
         if let Some(other) = later.iter().rfind(has_overtaken) {
             holds.overtaken_through = holds.overtaken_through.max(other.number);
         }
+        let mut head = self.head(rows).await?;
         for entry in released {
             rows.delete(&self.held_key(entry.number))?;
-            rows.put(&self.entry_key(entry.number), &entry.to_bytes())?;
+            // A sender may have marked it just after it was held.
+            head.progress.remove(entry.number);
         }
+        self.put_head(rows, &head)?;
+        self.put_entries(rows, released)?;
         holds.releases += 1;
         Ok(())
     }
@@ -173,7 +173,7 @@ impl Address {
         }
         let mut head = outbox.head(&rows).await?;
         let mut earlier_head = earlier.head(&rows).await?;
-        let mut count = 0;
+        let (mut count, mut taken) = (0, Vec::new());
         for (hold, entry) in earlier.list(&rows, HEAD, usize::MAX).await? {
             let number = entry.number;
             let is_ordinary = hold.is_none();
@@ -184,7 +184,11 @@ impl Address {
                 earlier_head.close(&entry);
             }
             let Some(mut held) = HeldEntry::moved(hold, entry) else { continue };
-            rows.delete(&if is_ordinary { earlier.entry_key(number) } else { earlier.held_key(number) })?;
+            if is_ordinary {
+                taken.push(number);
+            } else {
+                rows.delete(&earlier.held_key(number))?;
+            }
             if is_ordinary && repeated.contains(&number) {
                 continue;
             }
@@ -194,6 +198,7 @@ impl Address {
             rows.put(&outbox.held_key(held.entry.number), &held.to_bytes())?;
             count += 1;
         }
+        earlier.delete_entries(&rows, &mut earlier_head, &taken).await?;
         head.last_number = head.last_number.max(earlier_head.last_number);
         outbox.put_head(&rows, &head)?;
         outbox.put_holds(&rows, &holds)?;
@@ -211,6 +216,7 @@ impl Address {
     pub async fn hold_open(&self, rows: impl Transaction) -> Result<(), StoreError> {
         let mut head = self.head(&rows).await?;
         let mut holds = self.holds(&rows).await?;
+        let mut taken = Vec::new();
         for (hold, entry) in self.list(&rows, HEAD, usize::MAX).await? {
             let is_ordinary = hold.is_none();
             if entry.state.is_ended() {
@@ -220,10 +226,11 @@ impl Address {
             if is_ordinary {
                 head.close(&held.entry);
                 holds.barriers.holds(&held, self.stream_id);
-                rows.delete(&self.entry_key(held.entry.number))?;
+                taken.push(held.entry.number);
             }
             rows.put(&self.held_key(held.entry.number), &held.to_bytes())?;
         }
+        self.delete_entries(&rows, &mut head, &taken).await?;
         self.put_head(&rows, &head)?;
         self.put_holds(&rows, &holds)?;
         rows.commit().await
@@ -248,26 +255,28 @@ impl Address {
     pub async fn set_aside_after(&self, rows: impl Transaction, after: u64, page: PageId) -> Result<(), StoreError> {
         let mut head = self.head(&rows).await?;
         let mut holds = self.holds(&rows).await?;
-        for entry in self.entries(&rows, after, u64::MAX, usize::MAX).await? {
+        let mut taken = Vec::new();
+        for entry in self.entries(&rows, after, usize::MAX).await? {
             if entry.state != OutboxState::Queued {
                 continue;
             }
             head.close(&entry);
-            rows.delete(&self.entry_key(entry.number))?;
+            taken.push(entry.number);
             let held = HeldEntry { hold: Hold::SetAside(page.clone()), entry };
             holds.barriers.holds(&held, self.stream_id);
             rows.put(&self.held_key(held.entry.number), &held.to_bytes())?;
         }
+        self.delete_entries(&rows, &mut head, &taken).await?;
         self.put_head(&rows, &head)?;
         self.put_holds(&rows, &holds)?;
         rows.commit().await
     }
 
-    fn put_head(&self, rows: &impl Transaction, head: &OutboxHead) -> Result<(), StoreError> {
+    pub(super) fn put_head(&self, rows: &impl Rows, head: &OutboxHead) -> Result<(), StoreError> {
         rows.put(&self.entry_key(HEAD), &head.to_bytes())
     }
 
-    fn put_holds(&self, rows: &impl Transaction, holds: &Holds) -> Result<(), StoreError> {
+    fn put_holds(&self, rows: &impl Rows, holds: &Holds) -> Result<(), StoreError> {
         rows.put(&self.held_key(HEAD), &holds.to_bytes())
     }
 

@@ -86,7 +86,7 @@ impl Client {
     /// Throws a `store/…`.
     #[wasm_bindgen(js_name = removeLeftovers)]
     pub async fn remove_leftovers(database: String, user: String) -> Result<(), JsValue> {
-        let store = IdbStore::open(&database).await.map_err(|error| store_error(&error))?;
+        let mut store = IdbStore::open(&database).await.map_err(|error| store_error(&error))?;
         store.remove_leftovers(&user).await.map_err(|error| store_error(&error))
     }
 

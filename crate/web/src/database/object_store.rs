@@ -115,11 +115,6 @@ impl ObjectStore {
 
     pub fn delete_range(&self, first: &[u8], last: &[u8]) -> Result<(), StoreError> {
         self.deletion.get_or_init(Deletion::begin);
-        self.delete_short_range(first, last)
-    }
-
-    /// Deletes a range that is known to fit the ordinary time limit.
-    pub fn delete_short_range(&self, first: &[u8], last: &[u8]) -> Result<(), StoreError> {
         self.inner.delete(self.range(first, last)?).map(drop).map_err(error)
     }
 

@@ -1,6 +1,7 @@
 //! Transactions on the outboxes of a database.
 
-use remuda_position::outbox::rows::{self, Address};
+use js_sys::Uint8Array;
+use remuda_position::outbox::rows::{self, Address, Rows};
 use remuda_position::outbox::OutboxKey;
 use remuda_position::{Fence, StoreError};
 use remuda_wire::{Bytes, Bytes32};
@@ -42,14 +43,35 @@ impl IdbStore {
     }
 }
 
-impl rows::Transaction for IdbOutboxes<'_> {
+impl Rows for ObjectStore {
+    async fn get(&self, key: &[u8]) -> Result<Option<Vec<u8>>, StoreError> {
+        self.get(key).await
+    }
+
+    async fn range(&self, first: &[u8], last: &[u8], max_bytes: usize) -> Result<Vec<Vec<u8>>, StoreError> {
+        // One row or all rows take one request.
+        if max_bytes == 1 || max_bytes == usize::MAX {
+            return Ok(self.values(first, last, max_bytes).await?.iter().map(Uint8Array::to_vec).collect());
+        }
+        Ok(self.page(first, last, usize::MAX, max_bytes).await?.into_iter().map(|(_, row)| row).collect())
+    }
+
+    fn put(&self, key: &[u8], row: &[u8]) -> Result<(), StoreError> {
+        self.put(key, row)
+    }
+
+    fn delete(&self, key: &[u8]) -> Result<(), StoreError> {
+        self.delete(key)
+    }
+}
+
+impl Rows for IdbOutboxes<'_> {
     async fn get(&self, key: &[u8]) -> Result<Option<Vec<u8>>, StoreError> {
         self.rows.get(key).await.map_err(|fault| self.store.explain(fault))
     }
 
     async fn range(&self, first: &[u8], last: &[u8], max_bytes: usize) -> Result<Vec<Vec<u8>>, StoreError> {
-        let page = self.rows.page(first, last, usize::MAX, max_bytes).await;
-        Ok(page.map_err(|fault| self.store.explain(fault))?.into_iter().map(|(_, row)| row).collect())
+        Rows::range(&self.rows, first, last, max_bytes).await.map_err(|fault| self.store.explain(fault))
     }
 
     fn put(&self, key: &[u8], row: &[u8]) -> Result<(), StoreError> {
@@ -59,7 +81,9 @@ impl rows::Transaction for IdbOutboxes<'_> {
     fn delete(&self, key: &[u8]) -> Result<(), StoreError> {
         self.rows.delete(key).map_err(|fault| self.store.explain(fault))
     }
+}
 
+impl rows::Transaction for IdbOutboxes<'_> {
     async fn commit(self) -> Result<(), StoreError> {
         self.transaction.complete().await.map_err(|fault| self.store.explain(fault))
     }

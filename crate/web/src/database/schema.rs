@@ -32,7 +32,7 @@ pub const ALL: [&str; 6] = [META, POSITIONS, ROWS, OUTBOX, ORDERED, CATALOG];
 /// The version that this library writes. Raising it closes the connections of earlier releases, which then halt.
 ///
 /// It therefore also covers the messages between tabs. `cargo xtask codegen` copies it to the package.
-const VERSION: u32 = 4;
+const VERSION: u32 = 5;
 
 /// The object stores that each version adds. All pending migrations run in one transaction, so a kill leaves the old version whole.
 const MIGRATIONS: [(u32, &[&str]); 3] = [(1, &[META, POSITIONS, ROWS]), (2, &[OUTBOX, ORDERED]), (3, &[CATALOG])];

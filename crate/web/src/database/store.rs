@@ -5,9 +5,8 @@ use std::rc::Rc;
 
 use remuda_position::history::{erase, share, Coverage, HistoryStore, HistoryTransaction};
 use remuda_position::outbox::cursor::Cursor;
-use remuda_position::outbox::{
-    AppendOrder, Enqueued, OutboxChanges, OutboxEntry, OutboxHead, OutboxKey, OutboxWrite, RowChange, HEAD,
-};
+use remuda_position::outbox::rows::Address;
+use remuda_position::outbox::{AppendOrder, Enqueued, OutboxChanges, OutboxEntry, OutboxKey, OutboxWrite};
 use remuda_position::{Fence, PositionKey, Store, StoreError, StoredPosition, Write};
 use remuda_wire::codec::{Canonical, VersionOne};
 use remuda_wire::request::AppendRequest;
@@ -16,7 +15,7 @@ use web_sys::IdbDatabase;
 
 use super::history::IdbHistory;
 use super::object_store::ObjectStore;
-use super::schema::{self, numbered_key, CATALOG, META, OUTBOX, POSITIONS, ROWS};
+use super::schema::{self, CATALOG, META, OUTBOX, POSITIONS, ROWS};
 use super::sessions::{tombstone, GUARDED};
 use super::shared_read::CurrentRead;
 use super::transaction::{Mode, Transaction};
@@ -40,6 +39,8 @@ pub struct IdbStore {
     /// The hash of chain and stream. It names the fence and the catalog.
     pub(super) stream: Bytes32,
     pub(super) catalog: RefCell<Rc<[Coverage]>>,
+    /// Whether a client of versions 1 and 2 has used the database.
+    pub(super) has_unprefixed: bool,
     /// A key and value of [`META`] that did not fit into the quota yet.
     pub(super) pending_adoption: Option<(Vec<u8>, Vec<u8>)>,
     /// Writes are refused once this session has ended.
@@ -71,6 +72,7 @@ impl IdbStore {
             prefix: Rc::default(),
             stream: Bytes32::ZERO,
             catalog: RefCell::default(),
+            has_unprefixed: false,
             pending_adoption: None,
             session: None,
             current_read: CurrentRead::default(),
@@ -231,7 +233,7 @@ impl Store for IdbStore {
     }
 
     async fn outbox_after(&self, key: OutboxKey, after: u64, max_bytes: usize) -> Result<Vec<OutboxEntry>, StoreError> {
-        self.outbox(key, Bytes32::ZERO)?.entries(&self.outboxes(false)?, after, u64::MAX, max_bytes).await
+        self.outbox(key, Bytes32::ZERO)?.entries(&self.outboxes(false)?, after, max_bytes).await
     }
 
     async fn outbox_page(
@@ -263,35 +265,8 @@ pub(super) async fn stored_fence(meta: &ObjectStore, stream: &Bytes32) -> Result
     StoredFence::from_bytes(&bytes).map(|fence| fence.generation).map_err(|_| StoreError::Corrupt)
 }
 
-async fn stored_head(outbox: &ObjectStore, key: OutboxKey) -> Result<OutboxHead, StoreError> {
-    OutboxHead::stored(outbox.get(&numbered_key(&key.0, HEAD)).await?.as_deref())
-}
-
 /// A change that fails half-way leaves the transaction without `complete`, and nothing of it is kept.
 async fn change_outbox(outbox: &ObjectStore, changes: &OutboxChanges) -> Result<(), StoreError> {
-    let mut head = stored_head(outbox, changes.key).await?;
-    // A request costs more than a row, so consecutive entries are read and deleted as one range.
-    for run in changes.changes.chunk_by(|one, next| one.number().checked_add(1) == Some(next.number())) {
-        let keys: Vec<_> = run.iter().map(|change| numbered_key(&changes.key.0, change.number())).collect();
-        let Some((first, last)) = keys.first().zip(keys.last()) else { continue };
-        let mut rows: Vec<_> =
-            outbox.values(first, last, keys.len()).await?.iter().map(|row| Some(row.to_vec())).collect();
-        if rows.len() < keys.len() {
-            rows = outbox.get_each(keys.iter().map(Vec::as_slice))?.await?;
-        }
-        let mut deleted = Vec::new();
-        for ((change, key), row) in run.iter().zip(&keys).zip(rows) {
-            match head.change(row.as_deref(), change)? {
-                RowChange::Keep => {}
-                RowChange::Put(row) => outbox.put(key, &row)?,
-                RowChange::Delete => deleted.push(key),
-            }
-        }
-        if deleted.len() == keys.len() {
-            outbox.delete_short_range(first, last)?;
-        } else {
-            deleted.into_iter().try_for_each(|key| outbox.delete(key))?;
-        }
-    }
-    outbox.put(&numbered_key(&changes.key.0, HEAD), &head.to_bytes())
+    // The object store adds the user's prefix.
+    Address::new(changes.key, Bytes32::ZERO).change(outbox, &changes.changes).await
 }

@@ -4,7 +4,7 @@
 //! The first user who opens a stream adopts its unprefixed data. Unprefixed topics, feeds and broadcasts belong to the default user.
 
 use remuda_position::history::{delete_orders, stream_of, HistoryTransaction};
-use remuda_position::outbox::rows::unsent_lane;
+use remuda_position::outbox::rows::add_unsent_lanes;
 use remuda_position::outbox::OutboxKey;
 use remuda_position::{PositionKey, StoreError};
 use remuda_topics::feed::prune::{cursor_keys, has_no_items};
@@ -89,12 +89,11 @@ impl IdbStore {
 
     /// Whether the stream's unprefixed data is this user's.
     async fn adopt(&mut self, adoption: Adoption, may_adopt: bool) -> Result<bool, StoreError> {
-        let transaction = self.begin(&[META], Mode::WriteStrict)?;
-        let meta = transaction.store(META)?;
-        // Every client of versions 1 and 2 wrote this key when it started.
-        if !meta.has_name("fence").await? {
+        if !self.has_unprefixed {
             return Ok(false);
         }
+        let transaction = self.begin(&[META], Mode::WriteStrict)?;
+        let meta = transaction.store(META)?;
         let (key, value) = ([ADOPTION, &adoption.stream.0].concat(), adoption.to_bytes());
         if let Some(stored) = meta.get(&key).await? {
             return Ok(stored == value);
@@ -127,7 +126,7 @@ impl IdbStore {
         let mut lanes = Vec::new();
         for start in adopted.iter().map(|(_, it)| it.stream.0.as_slice()).chain([own.as_slice()]) {
             for (key, row) in outboxes.page(start, &[start, &END].concat(), usize::MAX, usize::MAX).await? {
-                lanes.extend(unsent_lane(key.strip_prefix(own.as_slice()).unwrap_or(&key), &row)?);
+                add_unsent_lanes(key.strip_prefix(own.as_slice()).unwrap_or(&key), &row, &mut lanes)?;
             }
         }
         Ok(lanes)
@@ -139,9 +138,11 @@ impl IdbStore {
     ///
     /// # Errors
     /// [`StoreError`]: nothing was deleted.
-    pub async fn remove_leftovers(&self, user: &str) -> Result<(), StoreError> {
+    pub async fn remove_leftovers(&mut self, user: &str) -> Result<(), StoreError> {
         let mark = ["leftovers/", &user_id(user)].concat();
         let reading = self.begin(&[META], Mode::Read)?;
+        // Every client of versions 1 and 2 wrote this key when it started.
+        self.has_unprefixed = reading.store(META)?.has_name("fence").await?;
         if !reading.store(META)?.has_name(&mark).await? {
             return Ok(());
         }
