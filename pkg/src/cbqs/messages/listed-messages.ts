@@ -57,6 +57,7 @@ export function listMessages<T>(
       outcome = result;
       wake();
     });
+    let yielded: unknown[] = [];
     try {
       for (;;) {
         if (!isChanged && !outcome) await new Promise<void>((resolve) => (wake = resolve));
@@ -67,7 +68,14 @@ export function listMessages<T>(
         const isDue = isChanged || remuda.hasLostUser;
         isChanged = false;
         isCaughtUp = list.isCaughtUp;
-        if (isDue) yield list.entries();
+        const entries = list.entries();
+        // The list also changes in ways that the application cannot see.
+        const visible = [isCaughtUp, list.hasLater, list.unreadable, ...skipped, ...entries];
+        const isSame = visible.length === yielded.length && visible.every((it, at) => it === yielded[at]);
+        if (isDue && (!isSame || remuda.hasLostUser)) {
+          yielded = visible;
+          yield entries;
+        }
         if (end?.status === "rejected") throw end.reason;
         if (end) return;
       }
