@@ -1,7 +1,7 @@
 /** The last answer of an access endpoint. All tabs read it. It is stored wrapped, because it can hold data keys. */
 import { RemudaError } from "../common/error.js";
 import { jsonObject } from "../common/http.js";
-import { transferKey } from "../keys/member-vault.js";
+import { transferKey, WRAPPING_KEY } from "../keys/member-vault.js";
 import type { Table, UserStore } from "../keys/user-store.js";
 import type { Wrapped } from "../keys/wrapping.js";
 import { unwrap, wrap } from "../keys/wrapping.js";
@@ -45,16 +45,27 @@ export class AccessCache {
   }
 
   async get(slot: Slot): Promise<AccessAnswer | null> {
-    const row = await this.#answers.get<Wrapped>(slot);
-    if (!row) return null;
-    const key = await transferKey(this.store.use);
-    const bytes = await unwrap(key, row, this.#answers.entry(slot)).catch(async (thrown: unknown) => {
+    return (await this.#read(slot)).answer;
+  }
+
+  /** Stores `answer` as the current one if `admits` agrees. That gets the stored one. */
+  async replace(answer: AccessAnswer, admits: (stored: AccessAnswer) => Promise<boolean>): Promise<void> {
+    const stored = await this.#read("current");
+    if (!stored.answer || (await admits(stored.answer))) await this.put("current", answer, stored.key);
+  }
+
+  /** It also returns the key, if that has opened the row. */
+  async #read(slot: Slot): Promise<{ answer: AccessAnswer | null; key?: CryptoKey }> {
+    const entry = this.#answers.entry(slot);
+    const [row, key] = (await this.store.use((rows) => rows.getAll([entry, WRAPPING_KEY]))) as [Wrapped?, CryptoKey?];
+    if (!row) return { answer: null };
+    const bytes = await unwrap(key as CryptoKey, row, entry).catch(async (thrown: unknown) => {
       await this.delete(slot);
       throw RemudaError.client("client/key-not-kept", "the cached access was deleted; connect again", thrown);
     });
     // Releases through 0.8.0 stored the sign-in as the first cookie.
     const answer = jsonObject(bytes) as (AccessAnswer & { cookies?: SignIn[] }) | null;
-    return answer && { signIn: answer.cookies?.[0], ...answer };
+    return { answer: answer && { signIn: answer.cookies?.[0], ...answer }, key: key as CryptoKey };
   }
 
   /** Whether a tab has started on another stream since it used this one. */
@@ -96,9 +107,9 @@ export class AccessCache {
     return this.#answers.delete(slot);
   }
 
-  async put(slot: Slot, answer: AccessAnswer): Promise<void> {
+  async put(slot: Slot, answer: AccessAnswer, key?: CryptoKey): Promise<void> {
     const bytes = new TextEncoder().encode(JSON.stringify(answer));
-    const wrapped = await wrap(await transferKey(this.store.use), bytes, this.#answers.entry(slot));
+    const wrapped = await wrap(key ?? (await transferKey(this.store.use)), bytes, this.#answers.entry(slot));
     await this.#answers.put(slot, { version: 1, ...wrapped });
   }
 }

@@ -18,6 +18,8 @@ export class Database {
   /** Rises when the stored rows may have been deleted from outside. */
   generation = 0;
   #opening: Promise<IDBDatabase> | undefined;
+  /** The reads that share the next transaction. A later read can join them until it starts, or a write is queued. */
+  #reads: { works: Work<unknown>[]; results: Promise<unknown> } | undefined;
   #wasOpen = false;
   #ticks: number;
 
@@ -37,7 +39,9 @@ export class Database {
    * It throws `SessionEnded`, and writes nothing, if the database has a tombstone of `guard`.
    */
   transact<T>(mode: IDBTransactionMode, work: Work<T>, guard?: Guard): Promise<T> {
-    return this.#attempt(mode, work, guard).catch((thrown: unknown) => {
+    if (mode !== "readonly") this.#reads = undefined;
+    const first = mode === "readonly" && !guard ? this.#read(work) : this.#attempt(mode, work, guard);
+    return first.catch((thrown: unknown) => {
       if (guard && (thrown as Error | null)?.name === "QuotaExceededError")
         return this.#attempt(mode, work, guard, true);
       if (isOfRequest(thrown)) throw thrown;
@@ -53,6 +57,23 @@ export class Database {
       (connection) => connection.close(),
       () => undefined,
     );
+  }
+
+  /** A transaction costs several times as much as a request, so the reads of one turn share one. */
+  async #read<T>(work: Work<T>): Promise<T> {
+    if (!this.#reads) {
+      const works: Work<unknown>[] = [];
+      const close = (): void => {
+        if (this.#reads?.works === works) this.#reads = undefined;
+      };
+      const readAll: Work<unknown[]> = (...args) => {
+        close();
+        return works.map((one) => one(...args));
+      };
+      this.#reads = { works, results: this.#attempt("readonly", readAll).finally(close) };
+    }
+    const index = this.#reads.works.push(work) - 1;
+    return ((await this.#reads.results) as T[])[index] as T;
   }
 
   async #attempt<T>(mode: IDBTransactionMode, work: Work<T>, guard?: Guard, isFull = false): Promise<T> {
@@ -94,9 +115,9 @@ export class Database {
           if (guard) (isFull ? checkByReading : checkByAdding)(store, guard, () => fail(new SessionEnded()));
           const result = work(store, connection, isFull);
           const complete = (): void => {
-            const request = result as IDBRequest | undefined;
+            const request = ([result].flat() as (IDBRequest | undefined)[]).find((it) => it?.readyState === "pending");
             // Chromium completes a committed transaction before it has read a value of over 64 KiB from its file.
-            if (request?.readyState === "pending") {
+            if (request) {
               request.onsuccess = complete;
               request.onerror = () => reject(request.error);
               return;

@@ -14,6 +14,8 @@ export interface Vault {
 }
 
 export const VAULTS = "remuda-data-keys";
+/** The row of the key that wraps the others. */
+export const WRAPPING_KEY = "wrapping";
 
 /** Keeps nothing: every start follows the key stream again from the rows of the database. */
 export const FORGETFUL: Vault = {
@@ -28,7 +30,7 @@ export const FORGETFUL: Vault = {
 export async function openVault(name: string, open: (database: string) => Promise<KeyStore> = openKeyStore): Promise<Vault> {
   try {
     const store = await open(VAULTS);
-    const key = await wrappingKey(store, "wrapping");
+    const key = await wrappingKey(store, WRAPPING_KEY);
     return key ? vault(store, key, name) : FORGETFUL;
   } catch {
     return FORGETFUL;
@@ -50,7 +52,7 @@ export async function withVaultStore<T>(task: (store: KeyStore) => Promise<T>, p
 
 /** The non-extractable key that wraps data keys between tabs. Throws `client/key-store` or `client/key-not-kept`. */
 export async function transferKey(use: UseKeys = withVaultStore): Promise<CryptoKey> {
-  const key = await use((store) => wrappingKey(store, "wrapping"));
+  const key = await use((store) => wrappingKey(store, WRAPPING_KEY));
   if (!key) throw WorkerError.client("client/key-not-kept");
   return key;
 }

@@ -52,6 +52,8 @@ export class Preview {
   /** An application may open many documents once it has its first text. They load after the shown one has synced. */
   readonly turn: Promise<unknown> | undefined;
   #shownOwner: string | undefined;
+  /** The owner whose rows have the lane of this room's name. */
+  #namedIn: string | undefined;
   /** Undefined while the first attempt to connect runs. */
   #outcome: "fulfilled" | "rejected" | undefined;
 
@@ -94,6 +96,7 @@ export class Preview {
 
   async #read(store: RowStore, nonce: string | undefined): Promise<Stored> {
     const lane = nonce ? await store.laneOf(nonce) : (this.room as { document: string }).document;
+    if (lane) this.#namedIn = store.owner;
     const [edits, states] = lane ? await store.readDocument(lane) : [[], []];
     return { edits, states };
   }
@@ -160,6 +163,7 @@ export class Preview {
 
   /** Only the WebAssembly derives a lane from a name, so the next preview needs it stored. */
   async remember(store: RowStore, nonce: string | undefined, lane: string): Promise<void> {
-    if (this.connection.created && nonce && !(await store.laneOf(nonce))) await store.nameLane(nonce, lane);
+    const isKnown = this.#namedIn === store.owner && this.#shownOwner === store.owner;
+    if (this.connection.created && nonce && !isKnown && !(await store.laneOf(nonce))) await store.nameLane(nonce, lane);
   }
 }

@@ -45,9 +45,8 @@ export function dataKeysOf({ dataKeys }: AccessAnswer): DataKey[] {
 }
 
 /** Stores an answer, unless another tab has stored a later key while it was on its way. */
-export async function storeAnswer(cache: AccessCache, answer: AccessAnswer, rules: Rules): Promise<void> {
-  const stored = await cache.get("current");
-  if (!stored || (await rules.admit(stored, answer)) !== "rolled-back") await cache.put("current", answer);
+function storeAnswer(cache: AccessCache, answer: AccessAnswer, rules: Rules): Promise<void> {
+  return cache.replace(answer, async (stored) => (await rules.admit(stored, answer)) !== "rolled-back");
 }
 
 /** The fields that a request adds. */

@@ -67,6 +67,12 @@ export class Settler {
     return (await this.settling.cache.pages.list()).filter(({ row }) => this.isOfTenant(row.streamId));
   }
 
+  /** Whether no page of the tenant has a row, and no entry is held. */
+  async isIdle(): Promise<boolean> {
+    const [pages, held] = await Promise.all([this.pages(), heldEntries(this.settling.remuda)]);
+    return pages.length + held.length === 0;
+  }
+
   /** Those of `pages` that a fresh answer, or then the user, could settle. */
   async needingAnswer(pages: ListedPage[], mayAsk: (page: ListedPage) => boolean): Promise<ListedPage[]> {
     const maySettle = (listed: ListedPage): boolean => !this.#disputed.has(listed.page) || mayAsk(listed);

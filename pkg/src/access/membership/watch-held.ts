@@ -54,6 +54,7 @@ export function watchHeld(settler: Settler, renewal: Renewal): void {
 
   const settle = async (): Promise<void> => {
     if (remuda.ended || remuda.session.hold?.isActive) return;
+    if (await settler.isIdle()) return;
     await settler.apply();
     const pages = await settler.pages();
     for (const { page, isOpen } of pages) if (isOpen && !watched.has(page)) checkWhenClosed(page);

@@ -12,7 +12,7 @@ import type { Token } from "../credential.js";
 import { type Check, checkAccess, provesDeletion, requestAccess, TIMEOUT_MS } from "../endpoint.js";
 import { askInDialog } from "../membership/disputes.js";
 import { isSetAside, type ListedPage } from "../membership/held-pages.js";
-import { Renewal, storeAnswer } from "../membership/renewal.js";
+import { Renewal } from "../membership/renewal.js";
 import { Settler } from "../membership/settler.js";
 import { UnconfirmedPage } from "../membership/unconfirmed-page.js";
 import { announceOtherUser, watchHeld } from "../membership/watch-held.js";
@@ -267,11 +267,19 @@ export class Start {
       ? new Settler({ remuda, answer, cache, options, openOffline, report: this.#report })
       : undefined;
     if (cache && plan === "endpoint") await this.#storeAnswer(remuda, cache);
-    const hasFollowed = await this.#follow(remuda, options.offline ? undefined : settler);
+    const [previous, isMigrated, pages] = await Promise.all([
+      options.offline ? undefined : cache?.get("previous").catch(this.#report),
+      cache?.isMigrated().catch(this.#report),
+      cache?.pages.list().catch(this.#report),
+    ]);
+    const hasFollowed = await this.#follow(remuda, options.offline ? undefined : settler, previous || null);
     if (!settler) return undefined;
-    await migrateHeldWork(settler.settling).catch(this.#report);
-    await this.#settle(settler, hasFollowed).catch(this.#report);
+    if (!isMigrated) await migrateHeldWork(settler.settling).catch(this.#report);
+    const mayHaveWork = hasFollowed || !isMigrated || pages?.length !== 0;
+    if (mayHaveWork) await this.#settle(settler, hasFollowed).catch(this.#report);
     options.signal?.throwIfAborted();
+    // A tab that has just woken has not heard of a sign-out yet.
+    remuda.session.stored.requireOpen();
     const { hold } = remuda.session;
     const isKnown = knowsUser(options, answer.user);
     const doubts = {
@@ -306,15 +314,14 @@ export class Start {
   }
 
   /** Returns whether the endpoint has had another stream. */
-  async #follow(remuda: Remuda, settler: Settler | undefined): Promise<boolean> {
+  async #follow(remuda: Remuda, settler: Settler | undefined, previous: FormerAnswer | null): Promise<boolean> {
     const { answer } = this.given;
-    const previous = await settler?.settling.cache.get("previous").catch(this.#report);
     const hasMoved = Boolean(answer.redirection || previous);
     if (hasMoved) await (await loadFollow()).follow(remuda, answer, settler);
     const { session } = remuda;
     const isOfTenant = ({ streamId }: AccessAnswer): boolean =>
       streamId === answer.streamId || session.predecessors.includes(streamId);
-    session.extend({ hasOtherTenant: !oldestFirst(previous || null).every(isOfTenant) });
+    session.extend({ hasOtherTenant: !oldestFirst(previous).every(isOfTenant) });
     return hasMoved;
   }
 
@@ -338,11 +345,12 @@ function holdBeside(pages: readonly ListedPage[] = []): Hold {
 }
 
 /** Caches an answer, and keeps the last answer for each earlier stream. */
-async function remember(cache: AccessCache, answer: AccessAnswer): Promise<void> {
-  const current = await cache.get("current");
-  if (current && current.streamId !== answer.streamId) {
-    const former: FormerAnswer = { ...current, before: await cache.get("previous") };
-    await cache.put("previous", former);
-  }
-  await storeAnswer(cache, answer, FIRST_RULES);
+function remember(cache: AccessCache, answer: AccessAnswer): Promise<void> {
+  return cache.replace(answer, async (current) => {
+    if (current.streamId !== answer.streamId) {
+      const former: FormerAnswer = { ...current, before: await cache.get("previous") };
+      await cache.put("previous", former);
+    }
+    return (await FIRST_RULES.admit(current, answer)) !== "rolled-back";
+  });
 }

@@ -12,14 +12,14 @@ import type { AccessAnswer } from "../../types.js";
 import { importRows } from "./import-appends.js";
 import { importDisputes } from "./set-aside.js";
 
-/** Call it after the client has followed its earlier streams, and before any page is judged. */
+/** Call it unless the cache `isMigrated`: after the client has followed its earlier streams, and before any page is judged. */
 export async function migrateHeldWork(settling: Settling): Promise<void> {
   const { remuda, answer, cache } = settling;
-  if (await cache.isMigrated()) return;
   // An open page of those releases has halted, but it can still store appends outside the fenced database.
-  const mayGrow = (await cache.pages.list()).some(({ isOpen }) => isOpen);
+  const [pages, previous] = await Promise.all([cache.pages.list(), cache.get("previous")]);
+  const mayGrow = pages.some(({ isOpen }) => isOpen);
   await importDisputes(settling);
-  for (const stream of [...oldestFirst(await cache.get("previous")), answer]) await importPages(settling, stream);
+  for (const stream of [...oldestFirst(previous), answer]) await importPages(settling, stream);
   await restorePages(settling);
   if (!mayGrow && !remuda.hasLostUser) await cache.setMigrated();
 }
@@ -43,6 +43,7 @@ async function importPages({ remuda, answer, cache, openOffline }: Settling, str
 /** A tab of 0.6.0 could not see the held entries of 0.7.0, so it deleted the rows of their pages. */
 async function restorePages({ remuda, answer, cache }: Settling): Promise<void> {
   const entries = await heldEntries(remuda);
+  if (entries.length === 0) return;
   const known = new Set((await cache.pages.list()).map(({ page }) => page));
   for (const { hold, createdAtMs } of entries) {
     if (!hold.page || known.has(hold.page)) continue;
