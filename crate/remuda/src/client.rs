@@ -97,6 +97,7 @@ pub struct Client {
     pub(crate) credentials: Rc<Credentials>,
     /// The nonce of each lane that the application has named.
     #[cfg(feature = "access")]
+    #[cfg(feature = "access")]
     pub(crate) named_lanes: RefCell<std::collections::BTreeSet<Bytes32>>,
     /// The lanes that release 0.7.0 derived from the application's names, each with the lane of that name today.
     pub(crate) former_lanes: RefCell<VecMap<Bytes32, Bytes32>>,
@@ -144,6 +145,7 @@ impl Client {
             has_written: Cell::new(false),
             session: SessionGate::default(),
             credentials: Rc::new(config.credentials),
+            #[cfg(feature = "access")]
             #[cfg(feature = "access")]
             named_lanes: RefCell::default(),
             former_lanes: RefCell::default(),

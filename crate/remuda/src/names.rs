@@ -71,6 +71,7 @@ impl Client {
 
     fn lane_of(&self, nonce: Bytes32) -> Bytes32 {
         #[cfg(feature = "access")]
+        #[cfg(feature = "access")]
         self.named_lanes.borrow_mut().insert(nonce);
         self.commands.send(Command::CreateOnDemand(nonce));
         lane_id(&self.stream_id, &nonce)

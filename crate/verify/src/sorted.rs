@@ -30,6 +30,13 @@ impl Order {
         Place { run, at }
     }
 
+    /// The number of the entry that is sought, or its place.
+    #[inline(never)]
+    fn find(&self, compare: &dyn Fn(usize) -> Ordering) -> Result<usize, Place> {
+        let place = self.seek(compare);
+        self.number(place).filter(|number| compare(*number) == Ordering::Equal).ok_or(place)
+    }
+
     fn number(&self, place: Place) -> Option<usize> {
         self.0.get(place.run)?.get(place.at).copied()
     }
@@ -111,14 +118,16 @@ impl<K, V> SortedMap<K, V> {
 }
 
 impl<K: Ord, V> SortedMap<K, V> {
+    fn compared_with<'a>(&'a self, key: &'a K) -> impl Fn(usize) -> Ordering + 'a {
+        move |number| self.entries.get(number).map_or(Ordering::Less, |(known, _)| known.cmp(key))
+    }
+
     fn seek(&self, key: &K) -> Place {
-        self.order.seek(&|number| self.entries.get(number).map_or(Ordering::Less, |(known, _)| known.cmp(key)))
+        self.order.seek(&self.compared_with(key))
     }
 
     fn find(&self, key: &K) -> Result<usize, Place> {
-        let place = self.seek(key);
-        let number = self.order.number(place);
-        number.filter(|number| self.entries.get(*number).is_some_and(|(known, _)| known == key)).ok_or(place)
+        self.order.find(&self.compared_with(key))
     }
 
     /// The value of a key.

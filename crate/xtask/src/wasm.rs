@@ -15,13 +15,20 @@ use crate::{lints, process};
 pub const WORKSPACE_HACK: &str = "remuda-workspace-hack";
 
 /// LLVM counts a module's bytes, but a page downloads it compressed. These options avoid code that compresses badly.
-const COMPRESSIBLE: [(&str, &str); 3] = [
+const COMPRESSIBLE: [(&str, &str); 9] = [
     // Inlining merges stack frames, and the offsets in a large frame seldom repeat.
     ("inline-max-stacksize", "16"),
-    // A value of several words is copied by one instruction, instead of a load and a store for each word.
+    // A value of several words is copied, filled or compared by one instruction or call, instead of a load and a store for each word.
     ("max-store-memcpy", "1"),
+    ("max-store-memmove", "1"),
+    ("max-store-memset", "1"),
+    ("max-loads-per-memcmp-opt-size", "0"),
     // An address that is computed before a loop needs a local of its own.
     ("disable-machine-licm", "true"),
+    // So does each further counter of a loop, and each value that is computed ahead on some paths.
+    ("disable-lsr", "true"),
+    ("enable-pre", "false"),
+    ("enable-load-pre", "false"),
 ];
 
 /// How wasm is compiled and post-processed.
