@@ -30,7 +30,7 @@ export type { Erasure };
 const RETRIES = { firstMs: 250, longestMs: 30_000 };
 const MEANINGS = {
   "client/erase-denied":
-    "Nothing was erased. A user needs `mayErase` from `authorize`, on a stream with authors. Only an admin erases another's message.",
+    "No stored message was erased. A user needs `mayErase` and the lane from `authorize`, on a stream with authors. Only an admin erases another's message.",
   "client/erase-unserved":
     "The access endpoint has ignored an erasure. Pass the request's `erase` to `stream.access()`.",
   "client/no-message":

@@ -2,17 +2,14 @@
 import type { ForgetTenant } from "../access/start/start.js";
 import type { VerifiedOrder } from "../cbqs/erasure-types.js";
 import type { OrderReading } from "../cbqs/membership-types.js";
+import { untilDoneOrOffline } from "../cbqs/page/before-close.js";
 import type { Remuda } from "../cbqs/page/remuda.js";
 import type { FollowedEvent } from "../cbqs/store/types.js";
 import { RemudaError } from "../common/error.js";
 import { notLoaded } from "../common/late-module.js";
-import { endsWithin } from "../common/scheduling.js";
 import { erasureRequestsOf } from "../keys/user-store.js";
 
 type Forget = typeof import("./forget.js");
-
-/** A provider that does not serve its list delays a close by this long. */
-const CLOSE_WAIT_MS = 10_000;
 
 function load(): Promise<Forget> {
   return import("./forget.js").catch(notLoaded);
@@ -68,16 +65,6 @@ export function followErasures(remuda: Remuda, hasStoredData: boolean, keepsUnse
   });
   compare();
   return remuda;
-}
-
-/** The next start repeats the work that a close has interrupted. */
-async function untilDoneOrOffline(remuda: Remuda, running: Promise<unknown>): Promise<void> {
-  const offline = new Promise<void>((resolve) => {
-    const check = (): unknown => (remuda.ended || remuda.status.connection === "waiting") && resolve();
-    remuda.addEventListener("status", check);
-    check();
-  });
-  await endsWithin(Promise.race([running, offline]), CLOSE_WAIT_MS);
 }
 
 export const forgetTenant: ForgetTenant = (opener, cache, error, halted) =>

@@ -1,9 +1,11 @@
 /** The inbox's rows on this device. No row has any content. */
 
-import type { Session } from "../cbqs/page/session.js";
+import type { Remuda } from "../cbqs/page/remuda.js";
 import type { Table } from "../keys/user-store.js";
 
 const STATES = "states";
+/** Tells the other inboxes of one client. */
+const MARKED = "inbox-mark";
 
 interface MarkRow {
   version: 1;
@@ -15,9 +17,10 @@ const markName = (name: string): string => `mark:${name}`;
 
 export class InboxStore {
   readonly #table: Table;
+  #tabs: BroadcastChannel | null = null;
 
-  constructor(private readonly session: Session) {
-    this.#table = session.table("inbox");
+  constructor(private readonly remuda: Remuda) {
+    this.#table = remuda.session.table("inbox");
   }
 
   /** The provider's last word on each lane, as the rules have written it. */
@@ -31,7 +34,7 @@ export class InboxStore {
 
   /** The positions that the user has marked on this device, also in the streams that this one has replaced. */
   async marks(names: string[]): Promise<(string | undefined)[]> {
-    const { session } = this;
+    const { session } = this.remuda;
     const tables = [this.#table, ...(session.formers ?? []).map(({ streamId }) => session.table("inbox", streamId))];
     const found = await Promise.all(tables.map((table) => table.getAll<MarkRow>(names.map(markName))));
     const latest = (at: number): string | undefined =>
@@ -42,7 +45,21 @@ export class InboxStore {
     return names.map((_, at) => latest(at));
   }
 
-  putMark(name: string, position: string): Promise<void> {
-    return this.#table.put(markName(name), { version: 1, position } satisfies MarkRow);
+  async putMark(name: string, position: string): Promise<void> {
+    await this.#table.put(markName(name), { version: 1, position } satisfies MarkRow);
+    this.remuda.dispatchEvent(new CustomEvent(MARKED, { detail: name }));
+    this.#tabs?.postMessage(name);
+  }
+
+  /** Calls `marked` with a lane's name after an inbox in any tab has stored its mark. */
+  watchMarks(marked: (name: string) => void, signal: AbortSignal): void {
+    const { identity, session } = this.remuda;
+    this.#tabs = session.store.channel(`remuda/inbox/${identity}/${session.streamId}`);
+    this.#tabs?.addEventListener("message", ({ data }) => marked(data));
+    this.remuda.addEventListener(MARKED, (event) => marked((event as CustomEvent<string>).detail), { signal });
+    signal.addEventListener("abort", () => {
+      this.#tabs?.close();
+      this.#tabs = null;
+    });
   }
 }

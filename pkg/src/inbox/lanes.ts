@@ -10,6 +10,7 @@ import type { ListedMessage } from "../cbqs/messages/listed-message.js";
 import type { Parse } from "../cbqs/messages/message.js";
 import { placeOf } from "../cbqs/messages/placed.js";
 import { markPosition, placeOfPosition } from "../cbqs/messages/position.js";
+import { untilDoneOrOffline } from "../cbqs/page/before-close.js";
 import type { Remuda } from "../cbqs/page/remuda.js";
 import { renew } from "../cbqs/page/store/page-request.js";
 import { Backoff } from "../common/backoff.js";
@@ -24,7 +25,7 @@ import { type Ends, readPreview } from "./preview.js";
 export interface InboxRow<T> {
   /** As the application has named it. */
   lane: string;
-  /** The last message, verified, with its edits and reactions. Null if the lane has none. */
+  /** The last message, verified, with its edits and reactions. Null if the lane has none, or while the device lacks it. */
   last: ListedMessage<T> | null;
   /** The number of messages after the user's mark, by the provider's word. */
   unread: number;
@@ -54,6 +55,8 @@ export class InboxLanes<T> {
   #rows: InboxRow<T>[] | undefined = [];
   /** The application's calls take effect in their order. */
   readonly #inTurn = limited(1);
+  /** Each is called once the provider has answered every mark. */
+  readonly #awaitingMarks: (() => void)[] = [];
   #fail: (thrown: unknown) => void = () => undefined;
   readonly #end = new AbortController();
 
@@ -62,7 +65,7 @@ export class InboxLanes<T> {
     private readonly parse: Parse<T> | undefined,
     private readonly onChange: () => void,
   ) {
-    this.#store = new InboxStore(remuda.session);
+    this.#store = new InboxStore(remuda);
   }
 
   get names(): string[] {
@@ -97,19 +100,16 @@ export class InboxLanes<T> {
     this.#poll = poll;
     remuda.addEventListener("grant", () => this.#takeGrant(), { signal });
     remuda.addEventListener("erasing", () => this.#hideErasing().catch(this.#fail), { signal });
-    let wasWaiting = false;
-    const onStatus = (): void => {
-      const { connection } = remuda.status;
-      // Another tab may have stored marks while offline, and have closed since.
-      if (connection === "open" && wasWaiting) this.#loadMarks(this.names).catch(this.#fail);
-      wasWaiting = connection === "waiting" || (wasWaiting && connection !== "open");
-    };
-    remuda.addEventListener("status", onStatus, { signal });
-    onStatus();
+    this.#store.watchMarks((name) => this.#lanes.has(name) && this.#loadMarks([name]).catch(this.#fail), signal);
+    const sendMarks = (): Promise<void> => this.#sendMarks();
+    remuda.beforeClose.add(sendMarks);
     this.#takeGrant();
     try {
       await Promise.race([poll.run(), failed]);
     } finally {
+      remuda.beforeClose.delete(sendMarks);
+      poll.stop();
+      this.#poll = undefined;
       this.stop();
     }
     if (remuda.status.halted) throw remuda.ended;
@@ -117,8 +117,8 @@ export class InboxLanes<T> {
 
   stop(): void {
     this.#end.abort();
-    this.#poll?.stop();
     for (const lane of this.#lanes.values()) lane.end.abort();
+    void this.#sendMarks().then(() => this.#poll?.stop());
   }
 
   /** Resolves once the stored rows of these lanes are shown. */
@@ -171,6 +171,12 @@ export class InboxLanes<T> {
     await this.#store.putMark(name, position);
   }
 
+  /** Waits for the poll to send the marks, unless the client is offline. Memory storage would lose them at a close. */
+  async #sendMarks(): Promise<void> {
+    if (!this.#poll || !this.#rules.hasUnsentMarks()) return;
+    await untilDoneOrOffline(this.remuda, new Promise<void>((resolve) => this.#awaitingMarks.push(resolve)));
+  }
+
   /** No mark can be taken back, so another lane's position is refused. Offline, one that is not stored must pass. */
   async #requireIn(name: string, position: string, place: PlaceKey): Promise<void> {
     const { remuda } = this;
@@ -203,6 +209,7 @@ export class InboxLanes<T> {
       const place = marks[at] && placeOfPosition(this.remuda.session, marks[at]);
       if (!place || !this.#rules.isUnmarked(name, { place })) continue;
       this.#rules.mark(name, { place });
+      this.#show();
       this.#poll?.wake();
     }
   }
@@ -210,6 +217,7 @@ export class InboxLanes<T> {
   async #take(news: News): Promise<void> {
     const { hasChanged, mustStore } = this.#rules.take(news);
     if (hasChanged) this.#changed();
+    if (!this.#rules.hasUnsentMarks()) for (const resolve of this.#awaitingMarks.splice(0)) resolve();
     if (mustStore) await this.#store.putStates(this.#rules.toStore(await this.#store.states()));
   }
 

@@ -27,7 +27,7 @@ export async function readPreview<T>(
 ): Promise<Preview<T>> {
   if (!ends.end) return { last: null, isComplete: true };
   const { MessageList, planList } = await remuda.lists.loadCalls();
-  const options = { from: { last: 1 }, ...(parse && { parse }), ...(signal && { signal }) };
+  const options = { from: { last: 1 }, isSilent: true, ...(parse && { parse }), ...(signal && { signal }) };
   const plan = { ...planList(remuda, name, options), preview: { ...ends, mayFetch: signal !== undefined } };
   const list = new MessageList(remuda, plan, options, () => undefined);
   try {

@@ -166,6 +166,16 @@ for (const kind of ["standard", "fast"]) {
     await rows(second, ["d 1 bob: d1", "c 0 bob: c2 (edited)", "a 1 bob: a3"]);
   });
 
+  test(`${kind}: a client with memory storage sends its mark`, async ({ context, programs }) => {
+    const team = await startHosted(programs, { ...PRIVATE, class: kind });
+    await say(await team.join("bob"), "a", "a1");
+    const page = await load(await visit(context, team), team.url);
+    await page.evaluate(() => rust.App.markOnce("a"));
+    const laptop = await inbox(await team.join("alice"), ["a"]);
+    await expect.poll(() => laptop.rows.map(({ unread }) => unread)).toEqual([0]);
+    laptop.close();
+  });
+
   test(`${kind}: positions name messages after a recovery`, async ({ context, programs }) => {
     const team = await startHosted(programs, { ...PRIVATE, class: kind });
     const bob = await team.join("bob");

@@ -1,6 +1,7 @@
 //! Gives `rust-conversations.spec.ts` an inbox of texts.
 
 use remuda::messages::{Inbox, InboxRow};
+use remuda::{Access, Storage};
 use wasm_bindgen::prelude::wasm_bindgen;
 
 use crate::chat::line;
@@ -15,6 +16,18 @@ impl App {
     /// Opens an inbox.
     pub async fn inbox(&self, lanes: Vec<String>) -> Result<Rooms, String> {
         self.0.inbox(&lanes).await.map(Rooms).map_err(code)
+    }
+
+    /// Marks a lane with a client that stores nothing, and drops that client.
+    #[wasm_bindgen(js_name = markOnce)]
+    pub async fn mark_once(lane: &str) -> Result<(), String> {
+        let access = Access { token: None, storage: Some(Storage::Memory), provider_key: None };
+        let remuda = access.connect("/access").await.map_err(code)?;
+        let inbox = remuda.inbox::<String>(&[lane]).await.map_err(code)?;
+        while !inbox.is_caught_up() {
+            inbox.changed().await.map_err(code)?;
+        }
+        inbox.mark_read(lane, None).await.map_err(code)
     }
 }
 

@@ -109,6 +109,24 @@ test("a reloaded list never shows the text from before an edit, also offline", a
   expect((await offline.chat.get(position)).data).toBe("new");
 });
 
+test("`get` does not look for the positions of erased messages", async (world) => {
+  const { team } = await startDesk(world);
+  const positions = await say(await team.join("ben"), "chat", ...numbers(0, 99));
+  const remuda = await team.join("ada");
+  const chat = await remuda.messages("chat");
+  const { subscribe } = remuda;
+  let searches = 0;
+  const erasedPositions = async () => {
+    searches += 1;
+    return [];
+  };
+  remuda.subscribe = (options) => Object.assign(subscribe.call(remuda, options), { erasedPositions });
+  await chat.get(positions[0]);
+  await team.admin.erase(positions.slice(40, 60));
+  await world.sleep(1_000);
+  expect([(await chat.get(positions[1])).data, searches]).toEqual([1, 0]);
+});
+
 test("a page of earlier messages has its edits when it appears", async (world) => {
   const { team } = await startDesk(world);
   const ada = await team.join("ada");

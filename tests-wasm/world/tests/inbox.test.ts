@@ -221,6 +221,54 @@ test("a lane that leaves the grant leaves the inbox, and has its news when it re
   await (await open(["a", "b"])).shows(["a a2 2", "b b2 2"]);
 });
 
+test("an offline mark shows in the user's other inboxes and tabs", async (world) => {
+  const { team } = await startDesk(world);
+  await say(await team.join("ben"), "a", "a1");
+  const device = team.device("ada");
+  const inboxes = [];
+  for (const tab of [device.open(), device.open()]) {
+    const remuda = await tab.imports.remuda.connect("/access");
+    for (const _ of [1, 2]) inboxes.push(watch(world, await tab.imports.inbox.inbox(remuda, ["a"])));
+  }
+  await Promise.all(inboxes.map((inbox) => inbox.shows(["a a1 1"])));
+  device.setOnline(false);
+  await world.sleep(5_000);
+  await inboxes[0].markRead("a");
+  await Promise.all(inboxes.map((inbox) => inbox.shows(["a a1 0"])));
+});
+
+for (const closesInbox of [false, true])
+  test(`a job sends its marks before ${closesInbox ? "its inbox" : "its client"} closes`, async (world) => {
+    const { team, browser } = await startDesk(world);
+    await say(await team.join("ben"), "a", "a1");
+    const job = await team.join("ada");
+    const inbox = watch(world, await team.node.imports.inbox.inbox(job, ["a"]));
+    await inbox.shows(["a a1 1"]);
+    await inbox.markRead("a");
+    if (closesInbox) inbox.close();
+    await job.close();
+    const ada = browser("ada");
+    await watch(world, await ada.inbox(await ada.visit(), ["a"])).shows(["a a1 0"]);
+  });
+
+test("a lane keeps its row when its last message is erased offline", async (world) => {
+  const { team, browser } = await startDesk(world);
+  team.rights.ada = { mayErase: true };
+  await say(await team.join("ada"), "a", "a1", "a2");
+  const ada = browser("ada");
+  const remuda = await ada.visit();
+  const inbox = watch(world, await ada.inbox(remuda, ["a"]));
+  await inbox.shows(["a a2 0"]);
+  const chat = await remuda.messages("a");
+  ada.device.setOnline(false);
+  await world.sleep(5_000);
+  const erasing = chat.erase(inbox.rows[0].last);
+  await inbox.shows(["a - 0"]);
+  ada.device.setOnline(true);
+  await erasing;
+  await inbox.shows(["a a1 0"]);
+});
+
 test("a mark needs a position of its lane, and another tab sends it", async (world) => {
   const { team } = await startDesk(world);
   const ben = await team.join("ben");

@@ -274,8 +274,8 @@ fn lock_name(request: &EraseRequest) -> String {
 }
 
 pub fn denied() -> Failure {
-    let meaning = "Nothing was erased. A user needs `mayErase` from `authorize`, on a stream with authors. \
-                   Only an admin erases another's message.";
+    let meaning = "No stored message was erased. A user needs `mayErase` and the lane from `authorize`, \
+                   on a stream with authors. Only an admin erases another's message.";
     Failure::new("client/erase-denied", Remedy::Surface, meaning)
 }
 

@@ -63,6 +63,8 @@ struct Lane {
     /// The last mark that the provider has answered. It stores no mark beyond the lane's end.
     sent_mark: StreamPoint,
     last: Option<Last>,
+    /// Whether the host has read a preview, even an incomplete one.
+    has_preview: bool,
     /// The ends for which `last` is current.
     shown: Option<Ends>,
     /// Whether the present grant lacks it, or the provider has refused it.
@@ -101,6 +103,7 @@ impl Inbox {
             mark: StreamPoint::START,
             sent_mark: StreamPoint::START,
             last: None,
+            has_preview: false,
             shown: None,
             is_denied: !self.scope.contains(&id),
             has_wanted_grant: false,
@@ -148,6 +151,11 @@ impl Inbox {
         }
     }
 
+    /// Whether the provider has not answered every mark.
+    pub fn has_unsent_marks(&self) -> bool {
+        self.lanes.iter().any(|lane| !lane.is_denied && self.has_unsent_mark(lane))
+    }
+
     /// The next question. Pass its answer to [`Self::take`].
     pub fn question(&mut self) -> &Question {
         let mut question = Question { since: self.states.cursor.clone(), ..Question::default() };
@@ -155,8 +163,7 @@ impl Inbox {
             if !self.states.is_current(&lane.id) && question.lanes.len() < MAX_LANES {
                 question.lanes.push(lane.id);
             }
-            let known_mark = self.states.get(&lane.id).map_or(StreamPoint::START, |state| state.mark);
-            if lane.mark > known_mark.max(lane.sent_mark) && question.marks.len() < MAX_LANES {
+            if self.has_unsent_mark(lane) && question.marks.len() < MAX_LANES {
                 question.marks.push((lane.id, lane.mark));
             }
         }
@@ -217,7 +224,7 @@ impl Inbox {
     /// Takes a preview. `ends` is `None` if the device lacks records, keys or certificates that it needs.
     pub fn show(&mut self, name: &str, last: Option<Last>, ends: Option<Ends>) {
         if let Some(lane) = self.lane_mut(name) {
-            (lane.last, lane.shown) = (last, ends);
+            (lane.last, lane.shown, lane.has_preview) = (last, ends, true);
         }
     }
 
@@ -243,12 +250,16 @@ impl Inbox {
 
     /// `None` if the lane has no row.
     fn unread(&self, lane: &Lane) -> Option<u64> {
-        let is_known = lane.last.is_some() || lane.shown.is_some();
-        let state = self.states.get(&lane.id).filter(|_| is_known && !lane.is_denied)?;
+        let state = self.states.get(&lane.id).filter(|_| lane.has_preview && !lane.is_denied)?;
         // The provider's count lacks a mark that is on its way, and includes records that are no messages.
         let has_passed = lane.last.as_ref().is_none_or(|last| lane.mark.max(state.mark) >= last.end);
         let is_read = has_passed && self.lacking(lane).is_none();
         Some(if is_read { 0 } else { state.unread })
+    }
+
+    fn has_unsent_mark(&self, lane: &Lane) -> bool {
+        let known_mark = self.states.get(&lane.id).map_or(StreamPoint::START, |state| state.mark);
+        lane.mark > known_mark.max(lane.sent_mark)
     }
 
     fn lacking(&self, lane: &Lane) -> Option<Ends> {

@@ -70,6 +70,15 @@ fn rows_have_the_latest_activity_first_and_empty_lanes_in_their_order() {
 }
 
 #[test]
+fn a_lane_keeps_its_row_while_the_device_lacks_its_last_message() {
+    let mut inbox = open(&[], &["a", "b"]);
+    answer(&mut inbox, &news(&[("a", 9), ("b", 5)]));
+    read_previews(&mut inbox);
+    inbox.show("a", None, None);
+    assert_eq!((rows(&inbox), inbox.is_caught_up()), (vec![("b", 3), ("a", 3)], false));
+}
+
+#[test]
 fn a_lane_needs_a_question_after_its_first_record_a_reset_or_an_expiry() {
     let mut inbox = open(&[], &["a", "b", "c"]);
     answer(&mut inbox, &news(&[("a", 1), ("b", 2), ("c", 3)]));

@@ -64,6 +64,11 @@ impl InboxRules {
         Ok(())
     }
 
+    #[wasm_bindgen(js_name = hasUnsentMarks)]
+    pub fn has_unsent_marks(&self) -> bool {
+        self.0.has_unsent_marks()
+    }
+
     pub fn question(&mut self) -> JsValue {
         let question = self.0.question();
         let (lanes, marks) = (Array::new(), Array::new());

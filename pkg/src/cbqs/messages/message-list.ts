@@ -21,6 +21,11 @@ import { noneIfUnreachable, SkipReports } from "./skip-reports.js";
 
 type Calls = "followList" | "closeList" | "loadMessages" | "limitList" | "noteCompanion" | "key";
 
+interface ListOptions<T> extends MessagesOptions<T> {
+  /** It reports no skipped items. */
+  isSilent?: boolean;
+}
+
 /** The worker's word for no limit. */
 const NO_LIMIT = 2 ** 32 - 1;
 
@@ -60,7 +65,7 @@ export class MessageList<T> implements ListPage {
   constructor(
     private readonly remuda: Remuda,
     private readonly plan: ListPlan,
-    private readonly options: MessagesOptions<T>,
+    private readonly options: ListOptions<T>,
     private readonly changed: () => void,
     readonly skipped: Skipped[] = [],
   ) {
@@ -298,7 +303,7 @@ export class MessageList<T> implements ListPage {
       return { isInvalid: true };
     const taken = this.#contents.takeItem(handle, item, isOfChanges);
     const skipped = taken && "reason" in taken ? taken : null;
-    const isReported = !isOfChanges && !this.plan.preview;
+    const isReported = !isOfChanges && !this.options.isSilent;
     if (isReported && (skipped || item.kind === "erasure-order")) this.#reports.takeOnce(item, skipped, this.#fail);
     return skipped
       ? skipped.reason === "invalid"
@@ -309,7 +314,7 @@ export class MessageList<T> implements ListPage {
 
   #noteGap(item: GapItem): void {
     this.#gap = { reason: "gap", item, positions: [] };
-    this.#reports.takeOnce(item, this.#gap, this.#fail);
+    if (!this.options.isSilent) this.#reports.takeOnce(item, this.#gap, this.#fail);
   }
 
   #show(view: View): void {

@@ -30,6 +30,8 @@ use crate::turns::Turns;
 use crate::{Failure, Remuda};
 
 const STATES: &[u8] = b"inbox";
+/// A provider that does not answer delays `mark_read` by this long.
+const MARK_WAIT_MS: u64 = 10_000;
 
 struct Lane<T> {
     name: String,
@@ -126,6 +128,23 @@ impl<T: DeserializeOwned> Lanes<T> {
     }
 
     pub async fn mark_read(&self, name: &str, given: Option<&str>) -> Result<(), Failure> {
+        self.store_mark(name, given).await?;
+        // Memory storage would lose the mark at a close.
+        if self.remuda.client().store.database().is_none() {
+            select(pin!(self.marks_sent()), pin!(Pause::new(MARK_WAIT_MS).wait())).await;
+        }
+        Ok(())
+    }
+
+    /// Returns once the provider has answered every mark, or cannot.
+    async fn marks_sent(&self) {
+        let can_send = || self.remuda.link().is_open() && self.signal.check().is_ok();
+        while can_send() && self.rules.borrow().has_unsent_marks() {
+            select(self.signal.next(), self.remuda.connection_changed()).await;
+        }
+    }
+
+    async fn store_mark(&self, name: &str, given: Option<&str>) -> Result<(), Failure> {
         let _turn = self.calls.take().await;
         self.remuda.ended().map_or(Ok(()), Err)?;
         let unknown = || Failure::argument(&format!("The inbox has no lane {name}. `add` it first."));

@@ -18,7 +18,7 @@ use crate::{Failure, Remuda};
 pub struct InboxRow<T> {
     /// As the application has named it.
     pub lane: String,
-    /// The last message, verified, with its edits and reactions. `None` if the lane has none.
+    /// The last message, verified, with its edits and reactions. `None` if the lane has none, or while the device lacks it.
     pub last: Option<Entry<T>>,
     /// The number of messages after the user's mark, by the provider's word.
     pub unread: u64,
@@ -93,6 +93,7 @@ impl<T: DeserializeOwned> Inbox<T> {
 
     /// Marks a lane as read through a message's position, or else through the row's last message. A mark only moves forwards.
     /// It returns once the device has stored the mark, also offline. An open inbox then sends it to the user's other devices.
+    /// With memory storage it waits for that, unless the client is offline.
     ///
     /// # Errors
     /// `misuse/argument`, `client/no-message` for a position of another lane, a `store/…`,

@@ -65,7 +65,7 @@ export async function get<T>(
   options: Abortable = {},
 ): Promise<ListedMessage<T> | null> {
   const position = toPosition("position", given, remuda.session);
-  const reading = { ...(parse && { parse }), onSkip: () => undefined, around: position };
+  const reading = { ...(parse && { parse }), around: position, isSilent: true };
   let check = (): void => undefined;
   // Messages that arrive together are judged together.
   const list = new MessageList(remuda, planList(remuda, lane, reading, 0), reading, () => setTimeout(check));
